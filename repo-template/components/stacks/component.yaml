@@ -131,6 +131,14 @@ files:
     path: /etc/windlass/stacks/{{ stack.key }}/builds/{{ build.key }}.json
     content: |
       {{ {...build.value, "data": ""} | json(pretty=true) }}
+  # Windlass sends the node the tree that such a file names.
+  - each: *builds
+    when: >-
+      build.value?.git?.url | default(value="") is starting_with(pat="tree://") and (node.name in vars.builders
+      or [name for name, service in stack.value.services if service.image == build.value.image and node.name in service.nodes] | length > 0)
+    path: /etc/windlass/sources/{{ stack.key }}_{{ build.key }}
+    content: |
+      {{ build.value.git.url | replace(from="tree://", to="") }}
   # Sources may contain keys, and nobody can read a diff of Base64.
   - each: *builds
     path: /etc/windlass/stacks/{{ stack.key }}/builds/{{ build.key }}.base64
@@ -301,6 +309,7 @@ tasks:
 remove:
   - label: remove the bytecode
     run: rm -rf /usr/local/lib/windlass/windlass_stacks/__pycache__ /usr/local/lib/windlass/windlass_stacks/*/__pycache__
+  - { label: remove the sources of builds, run: rm -rf /var/lib/windlass-sources }
   - stop: windlass-stacks-images.socket
   - stop: windlass-stacks-addresses
   - stop: windlass-stacks

@@ -5,7 +5,9 @@ pub mod forge;
 mod shared_store;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
 use std::future::Future;
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -122,6 +124,17 @@ pub trait NodeWriter: NodeReader {
     #[doc(hidden)]
     fn disconnect(&self, _: &NodeName) -> impl Future<Output = ()> + Send {
         std::future::ready(())
+    }
+    /// Runs a shell text as root with the file as its input, and returns its output. It has no time limit.
+    #[doc(hidden)]
+    fn feed(
+        &self,
+        _: &NodeName,
+        _script: &str,
+        _arguments: &[&str],
+        _: Option<File>,
+    ) -> impl Future<Output = io::Result<String>> + Send {
+        std::future::ready(Err(io::ErrorKind::Unsupported.into()))
     }
     /// A TCP connection that the node itself makes, for gates that the worker cannot reach.
     fn connect(

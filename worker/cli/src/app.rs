@@ -20,7 +20,7 @@ use super::{BuiltInFiles, Exit, wait};
 pub(crate) enum AppCommand {
     /// Commits an application with its site, database and secrets, and the components and roles for it.
     ///
-    /// It contacts no node, and changes nothing after an error. The next roll deploys the application.
+    /// It guesses from the application's files what no option gives. It contacts no node, and changes nothing after an error. The next roll deploys the application.
     Add(Box<AppAddArgs>),
     /// Commits a new version of an application, for all services that share its image.
     Release(AppReleaseArgs),
@@ -31,17 +31,24 @@ pub(crate) struct AppAddArgs {
     /// A Compose file, a Dockerfile, a folder with either, a Git URL[#BRANCH[:FOLDER]], an image, or `example:shop`.
     source: String,
     /// The host name of its site; may be repeated.
-    #[arg(
-        long = "host",
-        value_name = "NAME",
-        required = true,
-        value_delimiter = ','
-    )]
+    #[arg(long = "host", value_name = "NAME", value_delimiter = ',')]
     hosts: Vec<HostName>,
     /// The name of its stack, site and database (default: that of the folder, repository or image).
     #[arg(long)]
     name: Option<Label>,
-    /// The container's HTTP port (default: from `ports`, `expose` or EXPOSE).
+    /// The Compose file or Dockerfile within the folder or repository.
+    #[arg(long, visible_alias = "dockerfile", value_name = "PATH")]
+    file: Option<String>,
+    /// The Dockerfile's build context there (default: the folder that has what it copies).
+    #[arg(long, value_name = "PATH")]
+    context: Option<String>,
+    /// Set an argument of the build; may be repeated.
+    #[arg(long, value_name = "NAME=VALUE")]
+    build_arg: Vec<String>,
+    /// Add no database, migration, volume or variable that no option gives, and keep all services.
+    #[arg(long)]
+    no_guess: bool,
+    /// The container's HTTP port.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
     /// The application's service, if a Compose file has several candidates.
@@ -68,12 +75,12 @@ pub(crate) struct AppAddArgs {
     /// Set an encrypted variable, from your environment or a prompt; may be repeated.
     #[arg(long, value_name = "NAME")]
     secret: Vec<String>,
-    /// Set an encrypted variable to 32 random letters and digits; may be repeated.
+    /// Set an encrypted variable to 32 random letters and digits, or with NAME:64 to 64 hexadecimal digits; may be repeated.
     #[arg(long, value_name = "NAME")]
     generate: Vec<String>,
     /// Keep this folder of the container in a volume; may be repeated.
     #[arg(long, value_name = "NAME:PATH", value_parser = volume)]
-    volume: Vec<(Label, String)>,
+    volume: Vec<(String, String)>,
     /// Log in to the image's registry, with the password from REGISTRY_PASSWORD or a prompt.
     #[arg(long, value_name = "USER")]
     registry_user: Option<String>,
@@ -93,18 +100,33 @@ enum DatabaseChoice {
     Postgres,
     #[value(alias = "postgresql-cluster")]
     PostgresCluster,
+    None,
+}
+
+impl DatabaseChoice {
+    fn kind(self) -> Option<AppDatabase> {
+        match self {
+            Self::Mariadb => Some(AppDatabase::MariaDb),
+            Self::Postgres => Some(AppDatabase::Postgres),
+            Self::PostgresCluster => Some(AppDatabase::PostgresCluster),
+            Self::None => None,
+        }
+    }
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct AppReleaseArgs {
     /// The application's name.
     name: Label,
-    /// For an image: a tag, digest or full name. For a Git URL: a commit, branch or tag. Otherwise the folder or Compose file to copy again.
+    /// For an image: a tag, digest or full name. For sources: their folder or Compose file, or a commit, branch or tag.
     #[arg(value_name = "VERSION")]
     to: String,
     /// A service with the image to change, if there are several candidates.
     #[arg(long)]
     service: Option<String>,
+    /// Replace the stack's copy of the sources with the folder's commit.
+    #[arg(long)]
+    pin: bool,
     /// Push the commit.
     #[arg(long)]
     push: bool,
@@ -129,6 +151,7 @@ pub(super) fn run(
                 name: args.name,
                 version: args.to,
                 service: args.service,
+                pin: args.pin,
                 push: args.push,
                 no_commit: args.no_commit,
             };
@@ -143,15 +166,23 @@ pub(super) fn run(
 
 fn addition(output: &Output, args: AppAddArgs) -> Result<AppAddition> {
     let pair = |text: &String| {
-        let (name, value) = text.split_once('=').context("write --env NAME=VALUE")?;
+        let (name, value) = text
+            .split_once('=')
+            .context("write NAME=VALUE after --env and --build-arg")?;
         Ok((name.to_owned(), value.to_owned()))
     };
     let environment: Vec<_> = args.env.iter().map(pair).collect::<Result<_>>()?;
+    let generated = args.generate.iter().map(|text| match text.split_once(':') {
+        None => Ok((text.clone(), false)),
+        Some((name, length @ ("32" | "64"))) => Ok((name.to_owned(), length == "64")),
+        Some(_) => bail!("write --generate NAME or NAME:64"),
+    });
+    let generated: Vec<_> = generated.collect::<Result<_>>()?;
     let names = environment.iter().map(|(name, _)| name);
     check_names(
         names
             .chain(&args.secret)
-            .chain(&args.generate)
+            .chain(generated.iter().map(|(name, _)| name))
             .chain(&args.database_password),
     )?;
     let secrets = args
@@ -162,11 +193,16 @@ fn addition(output: &Output, args: AppAddArgs) -> Result<AppAddition> {
     Ok(AppAddition {
         secrets: secrets.collect::<Result<_>>()?,
         registry_login: args.registry_user.map(login).transpose()?,
-        database: args.database.map(|choice| match choice {
-            DatabaseChoice::Mariadb => AppDatabase::MariaDb,
-            DatabaseChoice::Postgres => AppDatabase::Postgres,
-            DatabaseChoice::PostgresCluster => AppDatabase::PostgresCluster,
-        }),
+        database: args.database.and_then(DatabaseChoice::kind),
+        wants_no_database: matches!(args.database, Some(DatabaseChoice::None)),
+        build_arguments: args.build_arg.iter().map(pair).collect::<Result<_>>()?,
+        typed: std::env::args_os()
+            .skip(1)
+            .map(|word| word.to_string_lossy().into_owned())
+            .collect(),
+        file: args.file,
+        context: args.context,
+        guesses: !args.no_guess,
         source: args.source,
         name: args.name,
         hosts: args.hosts,
@@ -177,7 +213,7 @@ fn addition(output: &Output, args: AppAddArgs) -> Result<AppAddition> {
         migrate: args.migrate,
         environment,
         env_file: args.env_file,
-        generated: args.generate,
+        generated,
         volumes: args.volume,
         node: args.node,
         no_commit: args.no_commit,
@@ -219,11 +255,23 @@ fn secret(output: &Output, name: &str) -> Result<SecretText> {
     Ok(SecretText::new(&text))
 }
 
-fn volume(text: &str) -> Result<(Label, String)> {
+fn volume(text: &str) -> Result<(String, String)> {
+    const FILE_ENDINGS: &str =
+        "cfg conf db duckdb env ini json log sqlite sqlite3 toml txt xml yaml yml";
+    let ending = text.rsplit_once('.').map(|(_, ending)| ending);
+    ensure!(
+        !FILE_ENDINGS.split(' ').any(|known| ending == Some(known)),
+        "a volume is a folder, and this looks like a file: give the folder that holds it, or end the path with `/`"
+    );
     let split = text
         .split_once(':')
         .filter(|(_, path)| path.starts_with('/'));
     split
-        .and_then(|(name, path)| Some((name.parse().ok()?, path.trim_end_matches('/').to_owned())))
+        .and_then(|(name, path)| {
+            Some((
+                name.parse::<Label>().ok()?.to_string(),
+                path.trim_end_matches('/').to_owned(),
+            ))
+        })
         .context("write a name of a-z, 0-9 and `-`, and the container's path: uploads:/app/uploads")
 }

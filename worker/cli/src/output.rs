@@ -191,6 +191,14 @@ impl Console for Output {
         answer.is_some_and(|answer| matches!(answer.to_lowercase().as_str(), "y" | "yes"))
     }
 
+    fn ask_secret(&self, question: &str) -> Option<String> {
+        let answer = std::io::stdin()
+            .is_terminal()
+            .then(|| self.ask_unseen(question))?
+            .ok()?;
+        Some(answer.trim_end_matches(['\r', '\n']).to_owned())
+    }
+
     fn ask(&self, question: &str) -> Option<String> {
         if !std::io::stdin().is_terminal() {
             return None;

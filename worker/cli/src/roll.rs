@@ -23,7 +23,7 @@ use windlass_report::report::message::Text;
 use windlass_report::report::refusal::refusal;
 use windlass_report::report::roll::RollSubject;
 use windlass_report::report::site_health::SiteHealth;
-use windlass_service::deploy::{acceptance, zone_serials};
+use windlass_service::deploy::{acceptance, sources, zone_serials};
 use windlass_service::pipeline::plan::PlanOptions;
 use windlass_service::pipeline::prepare::PreparedCommit;
 use windlass_service::roll::{Driver, RollPermit};
@@ -276,6 +276,10 @@ async fn carry_out_plan(
     plan: Plan,
     (bundle, begun, last_commit): (Arc<Bundle>, Begun, Option<&str>),
 ) -> anyhow::Result<Rolled> {
+    let output = session.output;
+    let tell = |line: String| output.note(&report::escape::clean(&line));
+    let delivery = sources::deliver(&*driver.nodes, &plan, &bundle, session.repo(), &tell);
+    session.cancel.run_until_cancelled(Box::pin(delivery)).await;
     let progress = Arc::new(LiveProgress::new(session.output));
     let shown = Arc::clone(&progress);
     let (nodes, prober) = (Arc::clone(&driver.nodes), Arc::clone(&driver.prober));

@@ -55,6 +55,11 @@ pub trait Console: Send + Sync {
     /// `None` if nobody can be asked.
     fn ask(&self, question: &str) -> Option<String>;
 
+    /// The same without showing the answer.
+    fn ask_secret(&self, _question: &str) -> Option<String> {
+        None
+    }
+
     /// Whether a program on a node can talk to the owner directly.
     fn is_interactive(&self) -> bool;
 }

@@ -9,7 +9,7 @@ use git2::{ErrorCode, Oid, Repository};
 use windlass_model::snapshot::Snapshot;
 
 use super::remote::{Remote, TransferNotes};
-use super::{GitError, libgit2, signature, tree};
+use super::{GitError, libgit2, signature, stored_sources, tree};
 
 /// The reference to the fetched commit. It is outside of `refs/heads`, so that it is not taken for
 /// a branch.
@@ -101,7 +101,7 @@ impl Mirror {
     }
 
     pub(super) fn fetch_once(&self) -> Result<String, GitError> {
-        self.receive(&self.open()?, None, usize::MAX)
+        self.receive(&self.open()?, Some(stored_sources::REFSPEC), usize::MAX)
     }
 
     /// Fetches the watched branch, and `also` over the same connection. Returns the branch's

@@ -15,6 +15,7 @@ pub mod remote;
 mod signature;
 pub mod source;
 pub mod stale_locks;
+pub mod stored_sources;
 pub mod tree;
 
 use git2::{ErrorClass, ErrorCode};

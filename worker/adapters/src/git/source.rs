@@ -1,6 +1,7 @@
 //! A cluster's mirror for async callers: one use at a time, on threads that may block, with retries
 //! while the remote is unreachable.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -101,6 +102,10 @@ impl GitSource {
 
 #[easy_ext::ext(GitSourceExt)]
 impl GitSource {
+    pub async fn mirror_dir(&self) -> PathBuf {
+        self.mirror.lock().await.dir().to_owned()
+    }
+
     pub async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {
         self.with_mirror(move |mirror| credit::of(mirror, commits))
             .await

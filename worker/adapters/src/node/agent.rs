@@ -306,6 +306,24 @@ impl NodeWriter for Nodes {
         let _ = self.pool.connection(node).await;
     }
 
+    async fn feed(
+        &self,
+        node: &NodeName,
+        script: &str,
+        arguments: &[&str],
+        input: Option<std::fs::File>,
+    ) -> std::io::Result<String> {
+        let argv = self
+            .as_root(node, script, arguments)
+            .map_err(std::io::Error::other)?;
+        let (connection, _) = self
+            .pool
+            .connection(node)
+            .await
+            .map_err(std::io::Error::other)?;
+        connection.feed(&argv, input).await
+    }
+
     async fn disconnect(&self, node: &NodeName) {
         self.pool.retire(node).await;
     }

@@ -150,6 +150,23 @@ impl Connection {
         ssh
     }
 
+    /// Returns the output of a command that reads `input`.
+    pub(super) async fn feed(
+        &self,
+        argv: &[&str],
+        input: Option<std::fs::File>,
+    ) -> std::io::Result<String> {
+        let mut ssh = self.client(argv, false);
+        ssh.stdin(input.map_or_else(std::process::Stdio::null, Into::into));
+        let ended = ssh.kill_on_drop(true).output().await?;
+        if !ended.status.success() {
+            let errors = String::from_utf8_lossy(&ended.stderr);
+            let why = errors.lines().next().unwrap_or("the connection was lost");
+            return Err(std::io::Error::other(why));
+        }
+        Ok(String::from_utf8_lossy(&ended.stdout).into_owned())
+    }
+
     pub(super) async fn forward_port(
         &self,
         local: SocketAddr,

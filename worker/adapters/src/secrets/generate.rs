@@ -17,13 +17,20 @@ const X25519: &[u8] = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x6e\x04\x22
 
 /// 32 letters and digits, each equally likely.
 pub fn password() -> anyhow::Result<SecretText> {
-    const LENGTH: usize = 32;
+    drawn_from(char::is_ascii_alphanumeric, 32)
+}
+
+pub fn hexadecimal(length: usize) -> anyhow::Result<SecretText> {
+    drawn_from(|c| matches!(c, '0'..='9' | 'a'..='f'), length)
+}
+
+fn drawn_from(is_allowed: fn(&char) -> bool, length: usize) -> anyhow::Result<SecretText> {
     let mut text = String::new();
-    while text.len() < LENGTH {
+    while text.len() < length {
         let drawn = random()?.map(|byte| char::from(byte & 0x7f));
-        text.extend(drawn.into_iter().filter(char::is_ascii_alphanumeric));
+        text.extend(drawn.into_iter().filter(is_allowed));
     }
-    Ok(SecretText::new(&text[..LENGTH]))
+    Ok(SecretText::new(&text[..length]))
 }
 
 /// A new secret. `name` is the subject of a certificate.

@@ -53,6 +53,11 @@ pub(super) fn renew(session: &Session<'_>, name: &str) -> anyhow::Result<Exit> {
     let checkout = CheckoutSecrets::all(session)?;
     let wanted = wanted(&checkout.snapshot)?;
     let Some(recipe) = wanted.get(name) else {
+        if checkout.find(name).is_some() {
+            bail!(
+                "Windlass did not generate {name}: give it a new value with `windlass secret set {name}`"
+            );
+        }
         let names: Vec<&str> = wanted.keys().map(String::as_str).collect();
         bail!(
             "Windlass makes no key {name:?}; it makes: {}",

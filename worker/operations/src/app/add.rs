@@ -1,75 +1,138 @@
 //! `windlass app add`. Everything stays in memory until the whole repository renders.
 
+use std::fmt::Write as _;
 use std::path::Path;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use windlass_model::codes::definitions::STACK_VARIABLE;
+use windlass_model::encrypted_secrets;
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::{self, Model};
 use windlass_report::report::findings;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use super::compose_file::{ComposeFile, list, literal};
+use super::compose_file::{ComposeFile, list, literal, map};
+use super::copy::SourceStorage;
+use super::dockerfile::{self, BuildStage};
 use super::draft::StackDraft;
 use super::folder::{is_credential, read_text};
-use super::image::{self, BuildStage};
+use super::names::{folder_of, is_yaml, label, relative};
 use super::options::{AppAddition, AppDatabase};
-use super::source::{AppSource, file_name, folder_of, label};
-use super::{import, paths, placement, ports, site, wiring};
+use super::proposal::{self, ClusterTraits, Project, Proposal, missing};
+use super::sealing::StackSecrets;
+use super::source::{self, AppRecipe, AppSource};
+use super::{import, paths, placement, ports, site, stored, summary, wiring};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
+use crate::remote_worker;
 use crate::setup::change::{RepoChange, roll_step};
+use crate::setup::source_branch;
 use crate::setup::yaml_edit::{self, scalar};
 use crate::setup::{dns_records, git};
 
 pub fn run(session: &Checkout, files: &BuiltInFiles, args: &AppAddition) -> Result<()> {
-    let mut change = RepoChange::open(session)?;
+    let change = RepoChange::open(session)?;
     change.text("cluster.yaml")?;
     let before = change.model()?;
     if let Some(node) = &args.node {
         ensure!(before.nodes.contains_key(node), "there is no node {node}");
     }
     let scratch = tempfile::tempdir()?;
-    let source = AppSource::find(&args.source, files, scratch.path())?;
-    let name = args.name.clone().or_else(|| source.name());
-    let name = name.context("give the application a --name")?;
-    let folder = format!("stacks/{name}");
-    ensure!(
-        change.below(&folder).is_empty(),
-        "{folder} already exists: give another --name, or release a new version with `windlass app release {name}`"
+    let hidden = format!("{}/", scratch.path().canonicalize()?.display());
+    propose(session, files, &change, args.clone(), scratch.path())
+        .and_then(|(source, proposal, project)| {
+            add(session, files, change, (&source, &proposal, project))
+        })
+        .map_err(|error| match format!("{error:#}") {
+            text if text.contains(&hidden) => anyhow!(text.replace(&hidden, "")),
+            _ => error,
+        })
+}
+
+/// Reads the application, until the owner has answered what its files leave open.
+fn propose(
+    session: &Checkout,
+    files: &BuiltInFiles,
+    change: &RepoChange,
+    mut args: AppAddition,
+    scratch: &Path,
+) -> Result<(AppSource, Proposal, Project)> {
+    let ((path, remote), model) = (
+        source::fetch(&args.source, files, scratch)?,
+        change.model()?,
     );
-    let mut draft = StackDraft::new(name.as_str(), args, &change)?;
-    draft.copy.exclude(session.repo());
-    let mut compose = compose_file(&mut draft, source)?;
-    if let Some(service) = &args.service {
-        compose.service(service)?;
+    let cluster = ClusterTraits {
+        has_tls: model.cluster.acme.is_some(),
+        has_private_network: placement::private_network(change, &model, "postgresql")?.is_some(),
+    };
+    loop {
+        let source = match &path {
+            Some(path) => AppSource::at(path, remote.clone(), &args)?,
+            None => AppSource::of_image(&args.source),
+        };
+        let name = args.name.as_ref().or(source.name.as_ref());
+        let name = name.context("give the application a --name")?;
+        ensure!(
+            change.below(&format!("stacks/{name}")).is_empty(),
+            "stacks/{name} already exists: give another --name, or release a new version with `windlass app release {name}`"
+        );
+        let existing = encrypted_secrets::all(change.snapshot());
+        let secrets = StackSecrets {
+            stack: name.to_string(),
+            existing: existing.map(|secret| secret.name.to_owned()).collect(),
+            ..StackSecrets::default()
+        };
+        let (proposal, project) = proposal::make(&source, &args, secrets, &cluster)?;
+        if proposal.missing.is_empty() {
+            return Ok((source, proposal, project));
+        }
+        missing::resolve(&proposal.missing, session.console(), &mut args)?;
     }
-    wiring::connect(&mut draft, &mut compose)?;
-    let port = ports::publish(&mut draft, &mut compose, &before)?;
+}
+
+fn add(
+    session: &Checkout,
+    files: &BuiltInFiles,
+    mut change: RepoChange,
+    (source, proposal, project): (&AppSource, &Proposal, Project),
+) -> Result<()> {
+    let (args, before) = (&proposal.args, change.model()?);
+    let mut draft = StackDraft::new(proposal, &change)?;
+    let mut with_stacks = RepoChange::open(session)?;
+    placement::add_components(session, files, &mut with_stacks, components(None))?;
+    draft.copy.storage = SourceStorage::of(session.repo(), &with_stacks);
+    draft.copy.exclude(session.repo());
+    let mut compose = compose_file(&mut draft, source, project)?;
+    record_source(session, &draft, source, &mut compose)?;
+    wiring::connect(&draft, &mut compose)?;
+    let port = ports::publish(&proposal.site, &mut draft.notes, &mut compose, &before)?;
     site::write(&mut draft, &mut change, &before, port)?;
     write_registry(&mut draft, &mut change, &before, &compose)?;
 
-    let server = write_database(&draft, &mut change, &compose);
+    let server = write_database(&draft, &mut change, &compose)?;
     let added = placement::add_components(session, files, &mut change, components(server))?;
     draft.notes.extend(added);
     for role in [Some("swarm"), server].into_iter().flatten() {
         let given = placement::give_role(&mut change, &before, role, args.node.as_ref())?;
         draft.notes.extend(given);
     }
-    write_stack(&mut draft, &mut change, &before, &compose)?;
-    let warnings = warnings(session, &change, &folder)?;
+    write_stack(&mut draft, &mut change, &before, &mut compose)?;
+    let warnings = warnings(session, &change, &draft, source)?;
     change.make_secrets(session)?;
     change.verify(session)?;
     let after = change.model()?;
     if !args.no_commit {
         change.refuse_uncommitted()?;
     }
-    let subject = format!("Add the application {name}");
+    let subject = format!("Add the application {}", draft.name);
     change.apply((!args.no_commit).then_some(subject.as_str()))?;
+    stored::retain(session.repo(), draft.copy.pins.values())?;
+    let push_sources =
+        source_branch::install_hook(session.repo(), remote_worker::remote(session.repo()))?;
     if !warnings.is_empty() {
         session.console().error(&warnings);
     }
-    report(session, &draft, &before, &after);
+    summary::report(session, &draft, &before, &after, push_sources);
     Ok(())
 }
 
@@ -83,58 +146,130 @@ fn components(server: Option<&str>) -> Vec<String> {
     names.iter().map(|&name| name.to_owned()).collect()
 }
 
-fn compose_file(draft: &mut StackDraft<'_>, source: AppSource) -> Result<ComposeFile> {
-    match source {
-        AppSource::Compose(file) => {
-            refuse_unmarked_env_file(draft, folder_of(&file))?;
-            let mut compose = import::compose(draft, &file)?;
+fn compose_file(
+    draft: &mut StackDraft<'_>,
+    source: &AppSource,
+    project: Project,
+) -> Result<ComposeFile> {
+    if let [_, others @ ..] = &source.candidates[..]
+        && !others.is_empty()
+    {
+        let unused = Vec::from_iter(others.iter().filter(|file| {
+            is_yaml(file)
+                || !matches!(source.recipe, AppRecipe::Compose(_))
+                || draft.proposal.arguments.is_none()
+        }));
+        let note = Text::from("Not used, unless --file names one: ")
+            .join(Text::list(&unused, 4))
+            .ended();
+        draft.notes.extend((!unused.is_empty()).then_some(note));
+    }
+    match &source.recipe {
+        AppRecipe::Compose(file) => {
+            refuse_unmarked_env_file(draft, folder_of(file))?;
+            for path in paths::used(&project.compose, folder_of(file)) {
+                source.refuse_outside(&path.from)?;
+            }
+            let mut compose = import::compose(draft, file, project)?;
             wiring::extend(draft, &mut compose)?;
             Ok(compose)
         }
-        AppSource::Dockerfile(file) => {
-            let (dir, name) = (folder_of(&file), file_name(&file));
-            refuse_unmarked_env_file(draft, dir)?;
-            paths::exclude_beside(dir, &mut draft.copy);
-            draft.copy.add_context(dir, name, "app")?;
-            if dir.join(".env").is_file() && draft.args.env_file.is_none() {
-                draft.notes.push(Text::from(
-                    "The folder's .env was not read, because --env-file does not name it.",
-                ));
-            }
-            let origin = match name {
-                "Dockerfile" => "build: ./app".to_owned(),
-                _ => format!(
-                    "build: {{ context: ./app, dockerfile: {} }}",
-                    scalar(&literal(name))
-                ),
-            };
-            wiring::generate(draft, &origin, image::declared(&read_text(&file)?, None))
-        }
-        AppSource::Git(mut context) => {
-            let dockerfile = context.fetch()?.with_context(|| {
-                format!("{context} has no Dockerfile: name its folder as URL#BRANCH:FOLDER, or clone it and give its Compose file")
-            })?;
-            let mut origin = format!(
-                "build:\n    context: {}",
-                scalar(&literal(&context.to_string()))
-            );
-            if !draft.git_secrets.is_empty() {
-                origin += "\n    secrets: ";
-                origin += &list(draft.git_secrets.iter().map(|(id, _)| scalar(id)));
-            }
-            wiring::generate(draft, &origin, image::declared(&dockerfile, None))
-        }
-        AppSource::Image(image) => {
-            draft
-                .notes
-                .push(Text::fill("The nodes will pull the image {}.", [&image]));
+        AppRecipe::Dockerfile { context, file } => {
+            let origin = build(draft, source, context, file)?;
             wiring::generate(
                 draft,
-                &format!("image: {}", scalar(&image)),
-                BuildStage::default(),
+                &origin,
+                &dockerfile::read(&read_text(&context.join(file))?, None),
+            )
+        }
+        AppRecipe::Image(image) => {
+            draft.build_arguments()?;
+            wiring::generate(
+                draft,
+                &format!("image: {}", scalar(image)),
+                &BuildStage::default(),
             )
         }
     }
+}
+
+/// Takes a Dockerfile's sources, and returns its `build`.
+fn build(draft: &mut StackDraft<'_>, source: &AppSource, dir: &Path, file: &str) -> Result<String> {
+    let is_fetched =
+        !draft.git_secrets.is_empty() || matches!(draft.copy.storage, SourceStorage::Unsupported);
+    let context = if let Some(mut remote) = source.remote.clone().filter(|_| is_fetched) {
+        remote.folder = relative(dir, &source.root);
+        draft.notes.push(Text::fill(
+            "The builder fetches the commit {} from {}.",
+            [&format!("{:.7}", remote.revision), &remote.url],
+        ));
+        remote.to_string()
+    } else {
+        refuse_unmarked_env_file(draft, dir)?;
+        paths::exclude_beside(dir, &mut draft.copy);
+        draft.copy.add_context(dir, file, "app")?;
+        draft
+            .copy
+            .pins
+            .values()
+            .next()
+            .map_or_else(|| "./app".to_owned(), ToString::to_string)
+    };
+    if dir.join(".env").is_file() && draft.args.env_file.is_none() {
+        draft.notes.push(Text::from(
+            "The folder's .env was not read, because --env-file does not name it.",
+        ));
+    }
+    let (context, arguments) = (scalar(&literal(&context)), draft.build_arguments()?);
+    let mut keys = String::new();
+    if file != "Dockerfile" {
+        write!(keys, "\n    dockerfile: {}", scalar(&literal(file)))?;
+    }
+    if !arguments.is_empty() {
+        write!(
+            keys,
+            "\n    args: {}",
+            map(arguments
+                .iter()
+                .map(|(name, value)| (name.as_str(), scalar(value))))
+        )?;
+    }
+    if !draft.git_secrets.is_empty() {
+        write!(
+            keys,
+            "\n    secrets: {}",
+            list(draft.git_secrets.iter().map(|(id, _)| scalar(id)))
+        )?;
+    }
+    Ok(if keys.is_empty() {
+        format!("build: {context}")
+    } else {
+        format!("build:\n    context: {context}{keys}")
+    })
+}
+
+/// Notes the application's repository, from which `app release` takes later commits.
+fn record_source(
+    session: &Checkout,
+    draft: &StackDraft<'_>,
+    source: &AppSource,
+    compose: &mut ComposeFile,
+) -> Result<()> {
+    if !draft.copy.is_from_git {
+        return Ok(());
+    }
+    let repository = match &source.remote {
+        Some(remote) => remote.url.clone(),
+        None => relative(&source.root, &session.repo().canonicalize()?),
+    };
+    let mut keys = vec![("repository", repository)];
+    if let AppRecipe::Compose(file) = &source.recipe {
+        keys.push(("file", source.shown(file)));
+    }
+    let value = map(keys
+        .iter()
+        .map(|(key, text)| (*key, scalar(&literal(text)))));
+    compose.edit(|text| yaml_edit::set(text, &["x-source"], &value))
 }
 
 /// `app release` copies the folder again, and then knows such a file only by its name.
@@ -156,15 +291,24 @@ fn write_database(
     draft: &StackDraft<'_>,
     change: &mut RepoChange,
     compose: &ComposeFile,
-) -> Option<&'static str> {
+) -> Result<Option<&'static str>> {
     let name = compose.field(&compose.tree, "x-database");
-    let name = name.as_deref().and_then(label)?;
+    let Some(name) = name.as_deref().and_then(label) else {
+        return Ok(None);
+    };
     let file = format!("databases/{name}.yaml");
     let secret = match draft.args.database {
         Some(_) => draft.secrets.name_for("db"),
         None => format!("{name}_db").replace('-', "_"),
     };
-    if !change.has(&file) {
+    let further = draft.proposal.further_databases.iter();
+    for file in further
+        .map(|purpose| format!("databases/{name}-{purpose}.yaml"))
+        .chain([file.clone()])
+    {
+        if change.has(&file) {
+            continue;
+        }
         let engine = match draft.args.database {
             Some(AppDatabase::PostgresCluster) => "engine: postgresql\n",
             _ => "",
@@ -174,13 +318,13 @@ fn write_database(
             format!("{engine}password: {secret}   # the name of a secret\n"),
         );
     }
-    let engine = yaml_edit::get(&change.text(&file).ok()?, &["engine"]);
+    let engine = yaml_edit::get(&change.text(&file)?, &["engine"]);
     let is_postgresql = engine.is_some_and(|engine| engine == "postgresql");
-    Some(if is_postgresql {
+    Ok(Some(if is_postgresql {
         "postgresql"
     } else {
         "galera"
-    })
+    }))
 }
 
 fn write_registry(
@@ -215,7 +359,7 @@ fn write_stack(
     draft: &mut StackDraft<'_>,
     change: &mut RepoChange,
     model: &Model,
-    compose: &ComposeFile,
+    compose: &mut ComposeFile,
 ) -> Result<()> {
     let folder = format!("stacks/{}", draft.name);
     for (path, bytes) in &draft.copy.files {
@@ -225,6 +369,10 @@ fn write_stack(
     change.put(&file, &compose.text);
     for (name, value) in &draft.secrets.values {
         change.put_secret(model, name, value)?;
+    }
+    if let Some(loaded) = model::load_partly(change.snapshot()) {
+        wiring::start_first(draft, compose, placement::stack(&loaded, &draft.name))?;
+        change.put(&file, &compose.text);
     }
     if !draft.secrets.values.is_empty() {
         let names = Text::list(draft.secrets.values.keys(), 20);
@@ -240,59 +388,49 @@ fn write_stack(
 }
 
 /// What `check` will report about the stack. Errors end the command.
-fn warnings(session: &Checkout, change: &RepoChange, folder: &str) -> Result<String> {
-    let all = model::load(change.snapshot()).findings;
-    if all
-        .iter()
-        .any(|finding| finding.code == STACK_VARIABLE && finding.severity == Severity::Error)
-    {
-        change
-            .model()
-            .context("set variables with --env, --secret or --generate")?;
-    }
-    let of_stack = all.into_iter().filter(|finding| {
+fn warnings(
+    session: &Checkout,
+    change: &RepoChange,
+    draft: &StackDraft<'_>,
+    source: &AppSource,
+) -> Result<String> {
+    let folder = format!("stacks/{}", draft.name);
+    let all = model::load(change.snapshot()).findings.into_iter();
+    let of_stack = all.filter(|finding| {
         finding
             .at
-            .as_ref()
-            .is_some_and(|at| Path::new(&at.file).starts_with(folder))
+            .iter()
+            .any(|at| Path::new(&at.file).starts_with(&folder))
     });
-    Ok(findings::text(
-        &Findings::from_iter(of_stack),
+    let (mut errors, mut warnings): (Vec<_>, Vec<_>) =
+        of_stack.partition(|finding| finding.severity == Severity::Error);
+    if let (AppRecipe::Compose(file), false) = (&source.recipe, errors.is_empty()) {
+        for error in &mut errors {
+            let edited = error.at.as_ref().and_then(|at| change.text(&at.file).ok());
+            summary::relocate(error, &folder, &edited.unwrap_or_default(), file);
+        }
+        let lacks_variable = errors.iter().any(|error| error.code == STACK_VARIABLE);
+        let advice = if lacks_variable {
+            "You can also set variables with --env, --secret or --generate."
+        } else {
+            ""
+        };
+        let text = summary::listed("error", &errors) + advice;
+        bail!(
+            "the application cannot run as it is, so nothing was changed\n{}",
+            text.trim_end()
+        );
+    }
+    let of_dockerfiles = &draft.proposal.findings;
+    warnings.retain(|finding| {
+        of_dockerfiles
+            .iter()
+            .all(|other| other.message != finding.message)
+    });
+    let text = findings::text(
+        &Findings::from_iter(warnings),
         change.snapshot(),
         session.style(),
-    ))
-}
-
-fn report(session: &Checkout, draft: &StackDraft<'_>, before: &Model, after: &Model) {
-    let (layout, has_tls) = (session.console().layout(), after.cluster.acme.is_some());
-    let scheme = if has_tls { "https" } else { "http" };
-    let urls = draft
-        .args
-        .hosts
-        .iter()
-        .map(|host| format!("{scheme}://{host}"));
-    let headline =
-        Text::fill("Added {} for ", [format!("stacks/{}", draft.name)]).join(Text::list(urls, 3));
-    let mut message = Message::new(Level::Fine, headline.words(". No machine has changed yet."));
-    let records = dns_records::changes(
-        &layout,
-        &dns_records::needed(before),
-        &dns_records::needed(after),
     );
-    if !records.is_empty() {
-        let step = Step::new("Set the DNS records below, and verify them:");
-        message = message.step(step.command("windlass doctor --dns"));
-    }
-    if has_tls && git::run(session.repo(), &["remote"]).is_ok_and(|remotes| remotes.is_empty()) {
-        message = message.step(Step::new("Install the worker:").command("windlass worker install"));
-    }
-    message = message.step(roll_step(draft.args.no_commit));
-    let notes: String = draft
-        .notes
-        .iter()
-        .map(|note| layout.paragraph(note))
-        .collect();
-    session
-        .console()
-        .text(&layout.with_details(&message, &format!("{notes}\n{records}")));
+    Ok(text + &summary::listed("warning", of_dockerfiles))
 }

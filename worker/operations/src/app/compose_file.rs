@@ -27,7 +27,10 @@ impl ComposeFile {
             text,
             variables: BTreeMap::new(),
         };
-        ensure!(!file.services().is_empty(), "{path} has no `services`");
+        ensure!(
+            !file.section("services").is_empty(),
+            "{path} has no `services`"
+        );
         Ok(file)
     }
 
@@ -70,6 +73,13 @@ impl ComposeFile {
 
     pub(super) fn field(&self, map: &Written, key: &str) -> Option<String> {
         self.value(map.get(key)?)
+    }
+
+    pub(super) fn dockerfile(&self, service: &Written) -> String {
+        let named = service
+            .get("build")
+            .and_then(|build| self.field(build, "dockerfile"));
+        named.unwrap_or_else(|| "Dockerfile".to_owned())
     }
 
     /// The build context or the image.
@@ -129,6 +139,83 @@ impl ComposeFile {
                 let old = items(&old, key).iter().map(flow);
                 self.set(service, key, &list(old.chain([item.to_owned()])))
             })
+    }
+
+    pub(super) fn prepend(&mut self, service: &str, key: &str, item: &str) -> Result<()> {
+        let old = self.service(service)?;
+        let others = items(&old, key)
+            .iter()
+            .map(flow)
+            .filter(|other| other != item);
+        self.set(
+            service,
+            key,
+            &list([item.to_owned()].into_iter().chain(others)),
+        )
+    }
+
+    /// Sets a list or a map. Services that inherit the key from this one keep what they had.
+    pub(super) fn set_alone(&mut self, service: &str, key: &str, value: &str) -> Result<()> {
+        let before = self.section("services");
+        self.set(service, key, value)?;
+        for (name, old) in before.iter().filter(|(name, _)| name != service) {
+            let old = old.get(key).map(flow);
+            if self.service(name)?.get(key).map(flow) != old {
+                let empty = if value.starts_with('[') { "[]" } else { "{}" };
+                self.set(name, key, old.as_deref().unwrap_or(empty))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Sets a key of the service's `build`, which becomes a map.
+    pub(super) fn set_in_build(&mut self, service: &str, key: &str, value: String) -> Result<()> {
+        let keys = self.service(service)?;
+        let build = keys.get("build");
+        let short = build
+            .filter(|node| !node.is_map() && key != "context")
+            .map(|node| ("context", flow(node)));
+        self.set(
+            service,
+            "build",
+            &merged(
+                build,
+                Vec::from_iter(short.into_iter().chain([(key, value)])),
+            ),
+        )
+    }
+
+    /// Gives services a new build context, where it is written if that serves all who share it.
+    pub(super) fn set_contexts(&mut self, contexts: &[(String, String)]) -> Result<()> {
+        let nodes = contexts.iter().filter_map(|(name, new)| {
+            Some((context(&self.service(name).ok()?)?.clone(), literal(new)))
+        });
+        self.replace(nodes.collect())?;
+        for (name, new) in contexts {
+            if context(&self.service(name)?)
+                .and_then(|node| self.value(node))
+                .as_ref()
+                != Some(new)
+            {
+                self.set_in_build(name, "context", scalar(&literal(new)))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn remove_service(&mut self, removed: &str) -> Result<()> {
+        self.edit(|text| yaml_edit::remove_key(text, &["services"], removed))?;
+        for (name, service) in self.section("services") {
+            let needed = dependencies(&service);
+            if needed.iter().any(|(other, _)| *other == removed) {
+                self.set(
+                    &name,
+                    "depends_on",
+                    &map(needed.into_iter().filter(|(other, _)| *other != removed)),
+                )?;
+            }
+        }
+        Ok(())
     }
 
     /// Gives single values of the present tree a new text.
@@ -239,6 +326,33 @@ pub(super) fn list(items: impl Iterator<Item = String>) -> String {
 pub(super) fn map<'k>(entries: impl Iterator<Item = (&'k str, String)>) -> String {
     let entries = entries.map(|(key, value)| format!("{}: {value}", scalar(key)));
     format!("{{ {} }}", Vec::from_iter(entries).join(", "))
+}
+
+/// A map with these entries added or replaced, as one line.
+pub(super) fn merged<'k>(old: Option<&'k Written>, new: Vec<(&'k str, String)>) -> String {
+    let old = old
+        .into_iter()
+        .flat_map(|node| node.entries())
+        .map(|(key, value)| (key.as_str(), flow(value)));
+    let kept = Vec::from_iter(old.filter(|(key, _)| new.iter().all(|(other, _)| other != key)));
+    map(kept.into_iter().chain(new))
+}
+
+/// `depends_on` in its long form.
+pub(super) fn dependencies(service: &Written) -> Vec<(&str, String)> {
+    let mut all = Vec::new();
+    for item in items(service, "depends_on") {
+        all.extend(
+            item.text()
+                .map(|name| (name, "{ condition: service_started }".to_owned())),
+        );
+        all.extend(
+            item.entries()
+                .iter()
+                .map(|(name, how)| (name.as_str(), flow(how))),
+        );
+    }
+    all
 }
 
 /// Protects a text from interpolation.

@@ -5,13 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context as _, Result, ensure};
 use windlass_model::encrypted_secrets;
 use windlass_model::model::compose_syntax::{expanded, variables_in};
+use windlass_model::yaml::Written;
 use windlass_report::report::message::Text;
 
-use super::compose_file::literal;
-use super::folder::FolderCopy;
+use super::compose_file::{ComposeFile, literal};
+use super::copy::FolderCopy;
 use super::options::{AppAddition, AppDatabase};
 use super::paths;
-use super::sealing::StackSecrets;
+use super::proposal::Proposal;
+use super::sealing::{FOR_BROWSERS, StackSecrets, is_secret};
+use super::words::is_match;
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit;
 
@@ -20,36 +23,29 @@ const GIT_SECRETS: [&str; 2] = ["GIT_AUTH_TOKEN", "GIT_SSH_KEY"];
 
 pub(super) struct StackDraft<'a> {
     pub(super) name: String,
+    pub(super) proposal: &'a Proposal,
     pub(super) args: &'a AppAddition,
     /// The variables of the command line, in Compose's syntax.
     pub(super) settings: BTreeMap<String, String>,
     pub(super) secrets: StackSecrets,
-    /// For `x-secrets`.
-    pub(super) generated: Vec<String>,
     /// Build secrets, each with its name in the repository.
     pub(super) git_secrets: Vec<(&'a str, String)>,
     pub(super) copy: FolderCopy,
-    /// The TCP ports in each service's Dockerfile.
-    pub(super) exposed: BTreeMap<String, Vec<u16>>,
+    pub(super) warnings: Vec<Text>,
     pub(super) notes: Vec<Text>,
 }
 
 impl<'a> StackDraft<'a> {
-    pub(super) fn new(name: &str, args: &'a AppAddition, change: &RepoChange) -> Result<Self> {
-        let existing = encrypted_secrets::all(change.snapshot());
+    pub(super) fn new(proposal: &'a Proposal, change: &RepoChange) -> Result<Self> {
         let mut draft = Self {
-            name: name.to_owned(),
-            args,
-            settings: BTreeMap::new(),
-            secrets: StackSecrets {
-                stack: name.to_owned(),
-                existing: existing.map(|secret| secret.name.to_owned()).collect(),
-                values: BTreeMap::new(),
-            },
-            generated: Vec::new(),
+            name: proposal.secrets.stack.clone(),
+            proposal,
+            args: &proposal.args,
+            settings: proposal.settings.clone(),
+            secrets: proposal.secrets.clone(),
             git_secrets: Vec::new(),
             copy: FolderCopy::default(),
-            exposed: BTreeMap::new(),
+            warnings: Vec::new(),
             notes: Vec::new(),
         };
         draft.set_database(change)?;
@@ -58,13 +54,64 @@ impl<'a> StackDraft<'a> {
         Ok(draft)
     }
 
+    /// The services that run the application's image, the main one first.
+    pub(super) fn application(&self, compose: &ComposeFile) -> Result<Vec<(String, Written)>> {
+        let names = self.proposal.application.iter();
+        names
+            .map(|name| Ok((name.clone(), compose.service(name)?)))
+            .collect()
+    }
+
+    /// Those of `--build-arg`, and the variables that the Dockerfile declares.
+    pub(super) fn build_arguments(&mut self) -> Result<BTreeMap<String, String>> {
+        let given = self.args.build_arguments.iter();
+        let mut all =
+            BTreeMap::from_iter(given.map(|(name, value)| (name.clone(), literal(value))));
+        let Some(declared) = &self.proposal.arguments else {
+            ensure!(
+                all.is_empty(),
+                "--build-arg needs an application that is built from its files"
+            );
+            return Ok(all);
+        };
+        for (name, value) in &all {
+            ensure!(
+                !is_secret(name, value) || is_match(FOR_BROWSERS, name),
+                "the image would keep the build argument {name}: see `windlass help builds` for build secrets"
+            );
+        }
+        for name in
+            &(declared | &self.settings.keys().cloned().collect()) - &all.keys().cloned().collect()
+        {
+            let (value, is_public) = (self.settings.get(&name), is_match(FOR_BROWSERS, &name));
+            let words = match value {
+                Some(_) if !declared.contains(&name) && is_public => {
+                    "The build does not get {}: declare it with ARG in the Dockerfile."
+                }
+                Some(_) if !declared.contains(&name) => continue,
+                Some(value) if variables_in(value).next().is_some() => {
+                    "The build does not get {}, because it is encrypted. If it is no secret, give it with --build-arg."
+                }
+                Some(value) => {
+                    self.notes
+                        .push(Text::fill("The build gets {} too.", [&name]));
+                    all.insert(name, value.clone());
+                    continue;
+                }
+                None => continue,
+            };
+            self.warnings.push(Text::fill(words, [name]));
+        }
+        Ok(all)
+    }
+
     fn set_database(&mut self, change: &RepoChange) -> Result<()> {
         let Some(kind) = self.args.database else {
             return Ok(());
         };
         let (mut name, mut secret) = (self.name.clone(), self.secrets.name_for("db"));
         if kind == AppDatabase::Postgres {
-            self.generated.push(secret.clone());
+            self.secrets.generated.push(secret.clone());
         } else if let Ok(text) = change.text(&format!("databases/{name}.yaml")) {
             let field = |key| Some(yaml_edit::get(&text, &[key])?.as_str()?.to_owned());
             let (defined, option) = match field("engine").as_deref() {
@@ -89,7 +136,33 @@ impl<'a> StackDraft<'a> {
         } else {
             "postgresql"
         };
-        let url = format!("{scheme}://{name}:${{{secret}}}@db/{name}");
+        let scheme = self.proposal.database_scheme.as_deref().unwrap_or(scheme);
+        let password = format!("${{{secret}}}");
+        let url = format!("{scheme}://{name}:{password}@db/{name}");
+        for (variable, value) in &self.proposal.database_settings {
+            let value = value
+                .replace("{name}", &name)
+                .replace("{password}", &password)
+                .replace("{url}", &url);
+            self.settings.insert(variable.clone(), value);
+        }
+        for purpose in &self.proposal.further_databases {
+            let (further, password) = (
+                format!("{}-{purpose}", self.name),
+                self.secrets.name_for("db"),
+            );
+            // The user of a container may create databases.
+            let user = if kind == AppDatabase::Postgres {
+                &name
+            } else {
+                &further
+            };
+            let variable = format!("{}_DATABASE_URL", purpose.to_ascii_uppercase());
+            self.settings.insert(
+                variable,
+                format!("{scheme}://{user}:${{{password}}}@db/{further}"),
+            );
+        }
         self.settings.insert("DATABASE_URL".to_owned(), url);
         if let Some(variable) = &self.args.database_password {
             self.settings
@@ -101,11 +174,9 @@ impl<'a> StackDraft<'a> {
 
     fn set_variables(&mut self) {
         let args = self.args;
-        for name in &args.generated {
-            let secret = self.secrets.name_for(name);
+        for (name, is_long) in &args.generated {
+            let secret = self.secrets.generate(name, *is_long);
             self.settings.insert(name.clone(), format!("${{{secret}}}"));
-            self.secrets.existing.insert(secret.clone());
-            self.generated.push(secret);
         }
         for (name, value) in &args.environment {
             let value = literal(value);

@@ -1,19 +1,23 @@
-//! Reads the files of an application's folder that belong into the cluster's repository: not what
-//! Git or Docker ignores, no credentials, and nothing behind a link that leaves the folder.
+//! Lists and reads the files of an application's folder, and tells which may hold credentials.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use windlass_model::model::DockerIgnore;
 use windlass_model::snapshot::{MAX_FILE_BYTES, MAX_TOTAL_BYTES, as_text};
 use windlass_report::report::message::Text;
 
+use super::compose_file::{ComposeFile, context};
+use super::env_file::EnvFile;
+use super::git_source::GitContext;
+use super::sealing::{has_token, is_secret};
+use super::stored::{self, BuildSources};
 use crate::setup::git;
 
-const TOO_LARGE: &str =
-    "list what the image does not need in .dockerignore, or build from a Git URL";
+pub(super) const TOO_LARGE: &str = "list what the image does not need in .dockerignore, or commit the sources in a Git repository of their own";
 const CREDENTIALS: &str =
     ".aws .envrc .envs .git-credentials .kamal .netrc .pgpass .pypirc .ssh master.key";
 /// As in `env.production` or `live.env.bak`, but not `env.py`.
@@ -26,133 +30,9 @@ const AFTER_ENV: [&str; 7] = [
     "production",
     "staging",
 ];
-/// They would change how the cluster's repository stores the copy.
-const OF_GIT: [&str; 3] = [".git", ".gitattributes", ".gitmodules"];
-
-#[derive(Default)]
-pub(super) struct FolderCopy {
-    /// By their paths in the stack's folder.
-    pub(super) files: BTreeMap<String, Vec<u8>>,
-    /// Canonical paths that a folder around them is copied without.
-    excluded: Vec<PathBuf>,
-    withheld: BTreeSet<String>,
-    /// What Docker would have found in the owner's folder, such as `dist/`.
-    ignored_by_git: BTreeSet<String>,
-    size: u64,
-}
-
-impl FolderCopy {
-    pub(super) fn exclude(&mut self, path: &Path) {
-        self.excluded.extend(path.canonicalize());
-    }
-
-    pub(super) fn add_context(&mut self, dir: &Path, dockerfile: &str, to: &str) -> Result<()> {
-        let dockerfile = dockerfile.trim_start_matches("./");
-        let names = [
-            format!("{dockerfile}.dockerignore"),
-            ".dockerignore".to_owned(),
-        ];
-        let ignore_file = names.iter().find(|name| dir.join(name).is_file());
-        let patterns = ignore_file
-            .map(|name| read_text(&dir.join(name)))
-            .transpose()?;
-        let ignore = DockerIgnore::new(&patterns.unwrap_or_default())
-            .with_context(|| format!("{}: .dockerignore has an invalid pattern", dir.display()))?;
-        let mut paths = listed(dir)?;
-        paths.retain(|path| !ignore.excludes(path));
-        paths.extend(ignore_file.cloned());
-        ensure!(
-            !dockerfile.starts_with('/') && !dockerfile.split('/').any(|part| part == ".."),
-            "{dockerfile} is outside of its build context {}: move it there",
-            dir.display()
-        );
-        paths.push(dockerfile.to_owned());
-        let missed = ignored(dir).into_iter();
-        self.ignored_by_git
-            .extend(missed.filter(|path| !ignore.excludes(path)));
-        self.add_files(dir, &paths, to)
-    }
-
-    /// A file or folder that a container mounts, and so cannot do without.
-    pub(super) fn add_mounted(&mut self, path: &Path, to: &str) -> Result<()> {
-        if path.is_dir() {
-            let missed = ignored(path).into_iter();
-            self.ignored_by_git
-                .extend(missed.map(|file| format!("{to}/{file}")));
-            return self.add_files(path, &listed(path)?, to);
-        }
-        let bytes = read(path)?;
-        ensure!(
-            !is_credential(Path::new(to), &bytes) && !self.excluded.contains(&path.canonicalize()?),
-            "{} may hold credentials: list it under `env_file` or `secrets` instead, where it gets encrypted",
-            path.display()
-        );
-        self.files.insert(to.to_owned(), bytes);
-        Ok(())
-    }
-
-    fn add_files(&mut self, dir: &Path, paths: &[String], to: &str) -> Result<()> {
-        let root = dir.canonicalize()?;
-        for path in paths {
-            let shown = dir.join(path);
-            // Git also lists tracked files that were deleted.
-            let Ok(real) = shown.canonicalize() else {
-                continue;
-            };
-            let mut excluded = self.excluded.iter();
-            if excluded.any(|other| real.starts_with(other) && !root.starts_with(other))
-                || real
-                    .iter()
-                    .any(|part| OF_GIT.iter().any(|name| part == *name))
-            {
-                continue;
-            }
-            let within = real.strip_prefix(&root).ok().filter(|_| real.is_file());
-            let within = within.with_context(|| {
-                format!(
-                    "{} is a link to a folder or to the outside: {TOO_LARGE}",
-                    shown.display()
-                )
-            })?;
-            let bytes = read(&shown)?;
-            if is_credential(within, &bytes) || is_credential(Path::new(path), &[]) {
-                self.withheld.insert(path.clone());
-                continue;
-            }
-            let size = bytes.len() as u64;
-            if self.files.insert(format!("{to}/{path}"), bytes).is_none() {
-                self.size += size;
-            }
-            ensure!(
-                self.size <= MAX_TOTAL_BYTES,
-                "{} is too large: {TOO_LARGE}",
-                dir.display()
-            );
-        }
-        Ok(())
-    }
-
-    pub(super) fn notes(&self) -> Vec<Text> {
-        let omitted = [
-            (
-                "Not copied, because they may hold credentials: ",
-                &self.withheld,
-            ),
-            (
-                "Left out of the copied folders, because Git ignores them: ",
-                &self.ignored_by_git,
-            ),
-        ];
-        omitted
-            .into_iter()
-            .filter(|(_, paths)| !paths.is_empty())
-            .map(|(lead, paths)| Text::from(lead).join(Text::list(paths, 10)).ended())
-            .collect()
-    }
-}
 
 /// With the line ends that the repository will have.
-fn read(path: &Path) -> Result<Vec<u8>> {
+pub(super) fn read(path: &Path) -> Result<Vec<u8>> {
     let shown = path.display();
     let found = path
         .metadata()
@@ -194,13 +74,13 @@ fn git_files(dir: &Path, options: &[&str]) -> Result<String> {
 }
 
 /// Only for a note, so a failure of Git does not count.
-fn ignored(dir: &Path) -> Vec<String> {
+pub(super) fn ignored(dir: &Path) -> Vec<String> {
     let printed = git_files(dir, &["--ignored", "--directory"]).unwrap_or_default();
     printed.split_terminator('\0').map(str::to_owned).collect()
 }
 
 /// The files that Git does not ignore, also in submodules.
-fn listed(dir: &Path) -> Result<Vec<String>> {
+pub(super) fn listed(dir: &Path) -> Result<Vec<String>> {
     let printed = git_files(dir, &["--cached"])?;
     ensure!(
         !printed.contains('\u{fffd}'),
@@ -237,4 +117,46 @@ pub(super) fn is_credential(path: &Path, bytes: &[u8]) -> bool {
             || path.ends_with(".npmrc") && line.contains("_auth") && !line.contains("${")
     });
     has_telling_name || has_key
+}
+
+/// Whether it is an env file in which no value looks like a secret.
+pub(super) fn is_public_env_file(path: &Path, bytes: &[u8]) -> bool {
+    let is_env = path
+        .file_name()
+        .is_some_and(|name| name.to_string_lossy().contains(".env"));
+    is_env
+        && EnvFile::parse("", &String::from_utf8_lossy(bytes)).is_ok_and(|file| {
+            file.assignments()
+                .all(|(name, value)| !is_secret(name, value) && !has_token(value))
+        })
+}
+
+pub(super) fn is_tracked(file: &Path) -> bool {
+    let Ok(file) = std::path::absolute(file) else {
+        return false;
+    };
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    git::elsewhere(
+        file.parent().unwrap_or(&file),
+        &["ls-files", "--error-unmatch", "--", &name],
+    )
+    .is_ok()
+}
+
+/// The exclusions of a build, and the file that has them.
+pub(super) fn docker_ignore(
+    dir: &Path,
+    dockerfile: &str,
+) -> Result<(DockerIgnore, Option<String>)> {
+    let own = format!("{}.dockerignore", dockerfile.trim_start_matches("./"));
+    let file = [own, ".dockerignore".to_owned()]
+        .into_iter()
+        .find(|name| dir.join(name).is_file());
+    let patterns = file
+        .as_ref()
+        .map(|name| read_text(&dir.join(name)))
+        .transpose()?;
+    let ignore = DockerIgnore::new(&patterns.unwrap_or_default())
+        .with_context(|| format!("{}: .dockerignore has an invalid pattern", dir.display()))?;
+    Ok((ignore, file))
 }

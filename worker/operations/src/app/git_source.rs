@@ -1,11 +1,14 @@
 //! A build context in another Git repository, written `URL#REVISION:FOLDER`.
 
 use std::fmt;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
+use windlass_model::model::compose_syntax::STORED_TREE;
 
 use crate::setup::git;
 
+#[derive(Clone)]
 pub(super) struct GitContext {
     pub(super) url: String,
     pub(super) revision: String,
@@ -28,10 +31,14 @@ impl GitContext {
         })
     }
 
+    pub(super) fn stored_tree(&self) -> Option<&str> {
+        self.url.strip_prefix(STORED_TREE)
+    }
+
     /// A full commit id needs no access to the repository.
     pub(super) fn pin(&mut self) -> Result<()> {
         if self.revision.len() != 40 || !self.revision.chars().all(|c| c.is_ascii_hexdigit()) {
-            self.fetch()?;
+            self.fetch(tempfile::tempdir()?.path())?;
         }
         self.revision.make_ascii_lowercase();
         Ok(())
@@ -48,24 +55,41 @@ impl GitContext {
         Ok(())
     }
 
-    /// Turns the revision into a commit with the owner's Git, and returns its Dockerfile.
-    pub(super) fn fetch(&mut self) -> Result<Option<String>> {
+    /// Returns a checkout below `scratch`, which has the repository's name.
+    pub(super) fn check_out(&mut self, scratch: &Path) -> Result<PathBuf> {
+        let path = self.url.replace(':', "/");
+        let name = Path::new(&path)
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy();
+        let dir = scratch.canonicalize()?.join(name.trim_end_matches(".git"));
+        std::fs::create_dir_all(&dir)?;
+        self.fetch(&dir)?;
+        git::elsewhere(&dir, &["checkout", "--quiet", "--detach", &self.revision])?;
+        // A submodule that is missing is reported if the build needs it.
+        drop(git::elsewhere(
+            &dir,
+            &["submodule", "update", "--quiet", "--init", "--recursive"],
+        ));
+        Ok(dir)
+    }
+
+    /// Turns the revision into a commit with the owner's Git.
+    fn fetch(&mut self, dir: &Path) -> Result<()> {
         self.refuse_login()?;
         let (url, revision) = (self.url.as_str(), self.revision.as_str());
         ensure!(
             !revision.contains(['*', ':']),
             "{revision} is no branch, tag or commit"
         );
-        let clone = tempfile::tempdir()?;
-        let git = |words: &[&str]| git::elsewhere(clone.path(), words);
-        git(&["init", "--quiet", "--bare"])?;
+        let git = |words: &[&str]| git::elsewhere(dir, words);
+        git(&["init", "--quiet"])?;
+        git(&["remote", "add", "--", "origin", url])?;
         git(&["fetch", "--quiet", "--depth=1", "--", url, revision]).with_context(|| {
             format!("cannot fetch {revision} from {url} (it must be a branch, a tag or a full commit id)")
         })?;
         self.revision = git(&["rev-parse", "FETCH_HEAD^{commit}"])?;
-        let path = format!("{}/Dockerfile", self.folder);
-        let object = format!("FETCH_HEAD:{}", path.trim_start_matches('/'));
-        Ok(git(&["cat-file", "blob", &object]).ok())
+        Ok(())
     }
 }
 

@@ -16,9 +16,9 @@ use super::draft::StackDraft;
 use super::env_file::EnvFile;
 use super::folder::read_text;
 use super::git_source::GitContext;
-use super::image;
+use super::names::{file_name, folder_of, normalized};
 use super::paths::{self, PathUse, UsedPath};
-use super::source::folder_of;
+use super::proposal::Project;
 use crate::setup::yaml_edit;
 
 /// For the variables of the command line that the Compose file does not know.
@@ -32,44 +32,68 @@ const TAKE_SECRETS: [&str; 6] = [
     "test",
 ];
 
-pub(super) fn compose(draft: &mut StackDraft<'_>, file: &Path) -> Result<ComposeFile> {
+pub(super) fn compose(
+    draft: &mut StackDraft<'_>,
+    file: &Path,
+    project: Project,
+) -> Result<ComposeFile> {
     let dir = folder_of(file);
-    let (mut compose, mut dotenv) = paths::open(file)?;
-    let is_variable = variables(&compose, &dotenv);
-    for (name, value) in &draft.settings {
-        if is_variable.contains(name) || dotenv.assignments().any(|(other, _)| other == name) {
-            dotenv.set(name, value);
+    let Project {
+        mut compose,
+        mut env_files,
+        ..
+    } = project;
+    let is_variable = env_files
+        .get(Path::new(".env"))
+        .map(|env| paths::variables(&compose, &env.file))
+        .unwrap_or_default();
+    let application = draft.application(&compose)?;
+    for (path, env) in &mut env_files {
+        let is_dotenv = path == Path::new(".env");
+        for (name, value) in &draft.settings {
+            if is_dotenv && is_variable.contains(name)
+                || env.file.assignments().any(|(other, _)| other == name)
+                    && (is_dotenv || name.contains("PASS"))
+            {
+                env.file.set(name, value);
+            }
+        }
+        let mut readable = if is_dotenv {
+            structural(&compose, &env.file)
+        } else {
+            BTreeSet::new()
+        };
+        readable.extend(
+            env.file
+                .assignments()
+                .filter(|_| env.is_sample)
+                .map(|(name, _)| name.clone()),
+        );
+        draft.secrets.seal(
+            &dir.join(path).display().to_string(),
+            &mut env.file,
+            &readable,
+        )?;
+        if is_dotenv && (!env.file.entries.is_empty() || dir.join(path).is_file()) {
+            draft
+                .copy
+                .files
+                .insert(".env".to_owned(), env.file.text().into());
         }
     }
-    let structural = structural(&compose, &dotenv);
-    draft.secrets.seal(
-        &dir.join(".env").display().to_string(),
-        &mut dotenv,
-        &structural,
-    )?;
-    compose.variables.extend(dotenv.values());
-
     let used = paths::used(&compose, dir);
     paths::exclude_private(file, &used, &mut draft.copy);
     draft.copy.exclude(&dir.join(".env"));
     for path in &used {
         path.copy(&compose, &used, &mut draft.copy)?;
+        let within = normalized(path.from.strip_prefix(dir).unwrap_or(&path.from));
+        if let (PathUse::EnvFile { .. }, Some(env)) = (&path.usage, env_files.get(&within)) {
+            draft
+                .copy
+                .files
+                .insert(path.to.clone(), env.file.text().into());
+        }
     }
-    if !dotenv.entries.is_empty() || dir.join(".env").is_file() {
-        draft
-            .copy
-            .files
-            .insert(".env".to_owned(), dotenv.text().into());
-    }
-    let has_further = draft
-        .settings
-        .keys()
-        .any(|name| !is_variable.contains(name));
-    let application = if has_further {
-        compose.application(draft.args.service.as_deref())?
-    } else {
-        Vec::new()
-    };
     let (mut changes, further) = settings(draft, &application, &is_variable);
     let moved = used
         .iter()
@@ -90,6 +114,7 @@ pub(super) fn compose(draft: &mut StackDraft<'_>, file: &Path) -> Result<Compose
             compose.append(name, "env_file", SETTINGS_FILE)?;
         }
     }
+    compose.set_contexts(&draft.copy.pinned(&compose))?;
     note_overrides(draft, file);
     Ok(compose)
 }
@@ -97,41 +122,9 @@ pub(super) fn compose(draft: &mut StackDraft<'_>, file: &Path) -> Result<Compose
 fn note_overrides(draft: &mut StackDraft<'_>, file: &Path) {
     for ending in ["override.yaml", "override.yml"] {
         let other = file.with_extension(ending);
-        let note = Text::fill("{} was not read.", [other.display().to_string()]);
+        let note = Text::fill("{} was not read.", [file_name(&other)]);
         draft.notes.extend(other.exists().then_some(note));
     }
-}
-
-/// The variables that the files take from `.env`.
-fn variables(compose: &ComposeFile, dotenv: &EnvFile) -> BTreeSet<String> {
-    let texts = leaves(&compose.tree, &[])
-        .into_iter()
-        .filter_map(|leaf| leaf.text());
-    let texts = texts.chain(dotenv.assignments().map(|(_, value)| value.as_str()));
-    let mut names: BTreeSet<String> = texts.flat_map(variables_in).map(str::to_owned).collect();
-    for (_, service) in compose.section("services") {
-        let bare = EnvironmentEntry::all(&service)
-            .into_iter()
-            .filter(|entry| entry.value.is_none());
-        names.extend(bare.map(|entry| entry.name.to_owned()));
-    }
-    for (_, source) in [compose.section("secrets"), compose.section("configs")].concat() {
-        names.extend(compose.field(&source, "environment"));
-    }
-    names.extend(bare_arguments(compose));
-    names.insert("COMPOSE_PROFILES".to_owned());
-    names
-}
-
-/// Build arguments without a value, which take that of the variable.
-fn bare_arguments(compose: &ComposeFile) -> Vec<String> {
-    let services = compose.section("services");
-    let builds = services.iter().filter_map(|(_, keys)| keys.get("build"));
-    builds
-        .flat_map(|build| EnvironmentEntry::under(build, "args"))
-        .filter(|entry| entry.value.is_none())
-        .map(|entry| entry.name.to_owned())
-        .collect()
 }
 
 /// The variables that end up where the loader takes no secret.
@@ -144,7 +137,7 @@ fn structural(compose: &ComposeFile, dotenv: &EnvFile) -> BTreeSet<String> {
     let nodes = sections.flat_map(|(_, node)| leaves(node, &TAKE_SECRETS));
     let used = nodes.filter_map(|node| node.text()).flat_map(variables_in);
     let mut names: BTreeSet<String> = used.map(str::to_owned).collect();
-    names.extend(bare_arguments(compose));
+    names.extend(paths::bare_arguments(compose));
     for (name, value) in dotenv.assignments().rev() {
         if names.contains(name) {
             names.extend(variables_in(value).map(str::to_owned));
@@ -160,12 +153,11 @@ fn settings(
     variables: &BTreeSet<String>,
 ) -> (Vec<(Written, String)>, EnvFile) {
     let (mut changes, mut further) = (Vec::new(), EnvFile::default());
-    for (name, value) in draft
-        .settings
-        .iter()
-        .rev()
-        .filter(|(name, _)| !variables.contains(*name))
-    {
+    for (name, value) in draft.settings.iter().rev() {
+        let is_proposed = draft.proposal.settings.contains_key(name) || name == "DATABASE_URL";
+        if variables.contains(name) && !is_proposed {
+            continue;
+        }
         for (_, service) in application {
             match EnvironmentEntry::all(service)
                 .iter()
@@ -213,18 +205,7 @@ fn seal_environment(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Re
 fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
     let (user, shown) = (path.user.as_str(), path.from.display().to_string());
     match &path.usage {
-        PathUse::Context { dockerfile } => {
-            let service = compose.service(user)?;
-            let target = service
-                .get("build")
-                .and_then(|build| compose.field(build, "target"));
-            let recipe = read_text(&path.from.join(dockerfile)).unwrap_or_default();
-            draft.exposed.insert(
-                user.to_owned(),
-                image::declared(&recipe, target.as_deref()).tcp_ports,
-            );
-            build_here(compose, path)?;
-        }
+        PathUse::Context { .. } => build_here(compose, path)?,
         PathUse::Sources => {
             let service = compose.service(user)?;
             let kept = items(&service, "volumes").iter().filter(|item| {
@@ -249,11 +230,6 @@ fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath)
                 "{}: remove `format: raw`, with which no secret can be encrypted",
                 compose.place(&path.node)
             );
-            if !draft.copy.files.contains_key(&path.to) {
-                let mut file = paths::read_env(&path.from)?;
-                draft.secrets.seal(&shown, &mut file, &BTreeSet::new())?;
-                draft.copy.files.insert(path.to.clone(), file.text().into());
-            }
         }
         PathUse::Secret if path.from.exists() => {
             let name = draft.secrets.store(user, &read_text(&path.from)?);
@@ -268,13 +244,7 @@ fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath)
 /// Beside `build`, `image` names the result, which other services may use. No registry has it.
 fn build_here(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
     if path.node.is_map() {
-        let keys = path
-            .node
-            .entries()
-            .iter()
-            .map(|(key, value)| (key.as_str(), flow(value)));
-        let build = map(keys.chain([("context", format!("./{}", path.to))]));
-        compose.set(&path.user, "build", &build)?;
+        compose.set_in_build(&path.user, "context", format!("./{}", path.to))?;
     }
     let service = compose.service(&path.user)?;
     let (Some(image), Some(build)) = (service.get("image"), service.get("build")) else {

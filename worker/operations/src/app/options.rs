@@ -16,8 +16,17 @@ pub enum AppDatabase {
     PostgresCluster,
 }
 
+#[derive(Clone, Default)]
 pub struct AppAddition {
+    /// The command's arguments, for an error that completes them.
+    pub typed: Vec<String>,
     pub source: String,
+    /// The Compose file or Dockerfile, and the latter's context, from the source's folder.
+    pub file: Option<String>,
+    pub context: Option<String>,
+    pub build_arguments: Vec<(String, String)>,
+    pub guesses: bool,
+    pub wants_no_database: bool,
     pub name: Option<Label>,
     pub hosts: Vec<HostName>,
     pub service: Option<String>,
@@ -31,14 +40,32 @@ pub struct AppAddition {
     pub environment: Vec<(String, String)>,
     pub env_file: Option<PathBuf>,
     pub secrets: Vec<(String, SecretText)>,
-    /// Variables that get a random value.
-    pub generated: Vec<String>,
-    /// Names, each with its path in the container.
-    pub volumes: Vec<(Label, String)>,
+    /// Variables that get a random value, each with whether that has 64 characters.
+    pub generated: Vec<(String, bool)>,
+    /// Names or data folders, each with its path in the container.
+    pub volumes: Vec<(String, String)>,
     /// User and password.
     pub registry_login: Option<(String, SecretText)>,
     pub node: Option<NodeName>,
     pub no_commit: bool,
+}
+
+impl AppAddition {
+    /// Whether the options say what otherwise only a Compose file would.
+    pub(super) fn describes_application(&self) -> bool {
+        !self.guesses
+            || self.database.is_some()
+            || self.migrate.is_some()
+            || self.env_file.is_some()
+            || !self.volumes.is_empty()
+            || self
+                .secrets
+                .iter()
+                .any(|(name, _)| name.starts_with("GIT_"))
+            || self.environment.iter().any(|(name, _)| {
+                name.contains("REDIS") || name.contains("DATABASE") || name.starts_with("DB_")
+            })
+    }
 }
 
 pub struct AppRelease {
@@ -46,6 +73,8 @@ pub struct AppRelease {
     /// A tag, an image, a Git revision or a folder.
     pub version: String,
     pub service: Option<String>,
+    /// Replaces copied sources with their commit.
+    pub pin: bool,
     pub push: bool,
     pub no_commit: bool,
 }

@@ -1,17 +1,21 @@
 //! Finds the files and folders that a Compose file refers to, and their places in the stack's folder.
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use windlass_model::model::compose_syntax::COMPOSE_FILES;
+use windlass_model::model::compose_syntax::{COMPOSE_FILES, variables_in};
 use windlass_model::yaml::Written;
 
-use super::compose_file::{ComposeFile, context, items, literal, short_or};
+use super::compose_file::{
+    ComposeFile, EnvironmentEntry, context, items, leaves, literal, short_or,
+};
+use super::copy::FolderCopy;
 use super::env_file::EnvFile;
-use super::folder::{FolderCopy, has_tracked_files, read_text};
+use super::folder::{has_tracked_files, read_text};
 use super::git_source::GitContext;
 use super::image::is_backend;
-use super::source::{file_name, folder_of, is_yaml};
+use super::names::{file_name, folder_of, is_yaml};
 
 #[derive(PartialEq, Eq)]
 pub(super) enum PathUse {
@@ -53,15 +57,40 @@ pub(super) fn open(file: &Path) -> Result<(ComposeFile, EnvFile)> {
     Ok((compose, dotenv))
 }
 
-pub(super) fn read_env(path: &Path) -> Result<EnvFile> {
-    EnvFile::parse(&path.display().to_string(), &read_text(path)?)
+/// The variables that the files take from `.env`.
+pub(super) fn variables(compose: &ComposeFile, dotenv: &EnvFile) -> BTreeSet<String> {
+    let texts = leaves(&compose.tree, &[])
+        .into_iter()
+        .filter_map(|leaf| leaf.text());
+    let texts = texts.chain(dotenv.assignments().map(|(_, value)| value.as_str()));
+    let mut names: BTreeSet<String> = texts.flat_map(variables_in).map(str::to_owned).collect();
+    for (_, service) in compose.section("services") {
+        let bare = EnvironmentEntry::all(&service)
+            .into_iter()
+            .filter(|entry| entry.value.is_none());
+        names.extend(bare.map(|entry| entry.name.to_owned()));
+    }
+    for (_, source) in [compose.section("secrets"), compose.section("configs")].concat() {
+        names.extend(compose.field(&source, "environment"));
+    }
+    names.extend(bare_arguments(compose));
+    names.insert("COMPOSE_PROFILES".to_owned());
+    names
 }
 
-pub(super) fn dockerfile(compose: &ComposeFile, service: &Written) -> String {
-    let named = service
-        .get("build")
-        .and_then(|build| compose.field(build, "dockerfile"));
-    named.unwrap_or_else(|| "Dockerfile".to_owned())
+/// Build arguments without a value, which take that of the variable.
+pub(super) fn bare_arguments(compose: &ComposeFile) -> Vec<String> {
+    let services = compose.section("services");
+    let builds = services.iter().filter_map(|(_, keys)| keys.get("build"));
+    builds
+        .flat_map(|build| EnvironmentEntry::under(build, "args"))
+        .filter(|entry| entry.value.is_none())
+        .map(|entry| entry.name.to_owned())
+        .collect()
+}
+
+pub(super) fn read_env(path: &Path) -> Result<EnvFile> {
+    EnvFile::parse(&path.display().to_string(), &read_text(path)?)
 }
 
 /// `dir` has the Compose file.
@@ -110,7 +139,7 @@ fn built(compose: &ComposeFile, dir: &Path, name: &str, service: &Written) -> Op
         Some(node) => (node, compose.value(node)?),
         None => (build, ".".to_owned()),
     };
-    let dockerfile = dockerfile(compose, service);
+    let dockerfile = compose.dockerfile(service);
     let has_recipe =
         build.get("dockerfile_inline").is_some() || dir.join(&path).join(&dockerfile).is_file();
     let usage = PathUse::Context { dockerfile };
@@ -175,10 +204,14 @@ fn located(
     let parts = path.split('/').filter(|part| !["", "."].contains(part));
     let parts: Vec<&str> = parts.collect();
     let has_pwd = node.text().is_some_and(|text| text.contains("PWD"));
-    let moves = parts.is_empty() || parts.contains(&"..") || has_pwd;
-    let renamed = parts
-        .iter()
-        .map(|part| if *part == ".." { "parent" } else { part });
+    // The stack needs that name for its own file.
+    let is_in_dotenv = parts.len() > 1 && parts[0] == ".env";
+    let moves = parts.is_empty() || is_in_dotenv || parts.contains(&"..") || has_pwd;
+    let renamed = parts.iter().map(|part| match *part {
+        ".." => "parent",
+        ".env" if is_in_dotenv => "env",
+        other => other,
+    });
     let to = if parts.is_empty() {
         "source".to_owned()
     } else {

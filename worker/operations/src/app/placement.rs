@@ -20,6 +20,14 @@ use crate::setup::yaml_edit::{self, scalar};
 const CLUSTER: &str = "cluster.yaml";
 const MESH: &str = "mesh";
 
+/// A stack's normal form, or null.
+pub(super) fn stack<'m>(model: &'m Model, name: &str) -> &'m Value {
+    let mut stacks = model.definitions.get("stacks").into_iter().flatten();
+    stacks
+        .find(|(other, _)| other.as_str() == name)
+        .map_or(&Value::Null, |(_, stack)| stack)
+}
+
 /// Each service's Compose file, name and normal form.
 pub(super) fn services(model: &Model) -> impl Iterator<Item = (&str, &str, &Value)> {
     let stacks = model.definitions.get("stacks").into_iter().flatten();
@@ -72,7 +80,7 @@ pub(super) fn give_role(
     });
     nodes.retain(|(name, _)| Some(*name) != chosen);
     nodes.splice(..0, chosen.and_then(|name| model.nodes.get_key_value(name)));
-    let network = private_network(change, model, role)?.unwrap_or_default();
+    let network = choose_network(change, model, role)?.unwrap_or_default();
     prefer(&mut nodes, |(_, node)| {
         node.addresses.contains_key(network.as_str())
     });
@@ -92,8 +100,12 @@ pub(super) fn give_role(
     ))
 }
 
-/// The network for a role's members. Its components expect `mesh`, and are told of another name.
-fn private_network(change: &mut RepoChange, model: &Model, role: &str) -> Result<Option<String>> {
+/// The network for a role's members.
+pub(super) fn private_network(
+    change: &RepoChange,
+    model: &Model,
+    role: &str,
+) -> Result<Option<String>> {
     let set = yaml_edit::get(
         &change.text(CLUSTER)?,
         &["components", role, "vars", "network"],
@@ -109,7 +121,14 @@ fn private_network(change: &mut RepoChange, model: &Model, role: &str) -> Result
     let internal = model.cluster.internal.as_ref().map(|name| name.as_str());
     let mesh = model.cluster.networks.contains_key(MESH).then_some(MESH);
     let named = set.as_ref().and_then(Value::as_str).or(mesh);
-    let Some(network) = named.or_else(|| internal.filter(is_private)) else {
+    Ok(named
+        .or_else(|| internal.filter(is_private))
+        .map(str::to_owned))
+}
+
+/// The role's components expect `mesh`, and are told of another name.
+fn choose_network(change: &mut RepoChange, model: &Model, role: &str) -> Result<Option<String>> {
+    let Some(network) = private_network(change, model, role)? else {
         ensure!(
             role != "galera",
             "MariaDB needs a private network, which this cluster lacks: give --database postgres, or see `windlass help mesh`"
@@ -125,10 +144,10 @@ fn private_network(change: &mut RepoChange, model: &Model, role: &str) -> Result
     for component in components.into_iter().flatten().filter(|_| network != MESH) {
         let path = ["components", component, "vars", "network"];
         change.edit(CLUSTER, |text| {
-            yaml_edit::set(text, &path, &scalar(network))
+            yaml_edit::set(text, &path, &scalar(&network))
         })?;
     }
-    Ok(Some(network.to_owned()))
+    Ok(Some(network))
 }
 
 /// Pins the services of a new stack that have local data.
@@ -184,8 +203,17 @@ pub(crate) fn keep_pinned(change: &mut RepoChange, before: &Model) -> Result<Vec
         let Some((_, _, old)) = old.filter(|_| !service["nodes"][1].is_null()) else {
             continue;
         };
-        let is_database =
-            old["kind"] == "published" && old["image"].as_str().is_some_and(is_backend);
+        // Elsewhere, a cache would add a second node whose loss stops the site.
+        let mut published = services(before)
+            .filter(|(path, _, other)| *path == file && other["kind"] == "published");
+        let is_site_pinned = published.all(|(_, _, other)| other["pinned"] == true);
+        let is_database = (old["kind"] == "published"
+            || is_site_pinned && old["nodes"][1].is_null())
+            && old["image"].as_str().is_some_and(is_backend);
+        let words = match old["pinned"] == true {
+            true => "{} in {} is pinned to {}, which has its data.",
+            false => "{} in {} is pinned to {}, beside the services that use it.",
+        };
         if let Some(node) = old["nodes"][0]
             .as_str()
             .filter(|_| old["pinned"] == true || is_database)
@@ -193,10 +221,7 @@ pub(crate) fn keep_pinned(change: &mut RepoChange, before: &Model) -> Result<Vec
             change.edit(file, |text| {
                 yaml_edit::set_inherited(text, ["services", name, "x-node"], &scalar(node))
             })?;
-            notes.push(Text::fill(
-                "{} in {} is pinned to {}, which has its data.",
-                [name, file, node],
-            ));
+            notes.push(Text::fill(words, [name, file, node]));
         }
     }
     Ok(notes)

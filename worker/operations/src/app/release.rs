@@ -1,26 +1,31 @@
 //! `windlass app release`. It needs no key, and repeating it changes nothing, so a CI job can run it.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, expanded, variables_in};
+use windlass_model::model::{self, Model};
 use windlass_model::yaml::Written;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Text};
 
 use super::compose_file::{ComposeFile, context, is_built, literal};
+use super::copy::{FolderCopy, SourceStorage};
 use super::env_file::EnvFile;
-use super::folder::FolderCopy;
 use super::git_source::GitContext;
-use super::image;
+use super::names::{file_name, folder_of, is_dockerfile};
 use super::options::AppRelease;
 use super::paths::{self, PathUse, UsedPath};
-use super::source::{AppSource, folder_of};
+use super::source::AppSource;
+use super::stored::{self, BuildSources};
+use super::{image, placement, summary};
 use crate::checkout::Checkout;
 use crate::remote_worker;
 use crate::setup::change::{RepoChange, roll_step};
 use crate::setup::git;
+use crate::setup::source_branch;
 
 struct ReleasedStack {
     folder: String,
@@ -36,16 +41,20 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
         // Otherwise an uncommitted edit could look like a release that is done.
         change.refuse_uncommitted_in(&[&stack.folder])?;
     }
-    let path = Path::new(&args.version);
-    // A tag or branch may have the name of a folder, such as `docs`.
-    let is_path = args.version.starts_with(['.', '/'])
-        || path.exists() && !stack.contexts(session).is_empty();
-    let version = if is_path {
-        stack.copy_sources(session, &mut change, path, args.service.as_deref())?
-    } else {
-        stack.set_version(&mut change, args)?
-    };
+    let (before, mut copy) = (model::load_partly(change.snapshot()), FolderCopy::default());
+    if args.pin || stack.source("repository").is_some() {
+        copy.storage = SourceStorage::of(session.repo(), &change);
+    }
+    copy.exclude(session.repo());
+    let version = stack.release(session, &mut change, args, &mut copy)?;
     change.verify(session)?;
+    let interruptions = before.map_or_else(
+        || Ok(Vec::new()),
+        |before| interruptions(&before, &change, args.name.as_str()),
+    )?;
+    for note in copy.notes() {
+        session.console().note(&clean(&note.plain()));
+    }
     let subject = format!("Release {} {version}", args.name);
     let is_changed = !change
         .apply((!args.no_commit).then_some(subject.as_str()))?
@@ -56,18 +65,38 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
         "{} already has the version {}."
     };
     let mut message = Message::new(Level::Fine, Text::fill(words, [&stack.folder, &version]));
+    message.about.extend(interruptions);
+    stored::retain(session.repo(), copy.pins.values())?;
+    let push_sources =
+        source_branch::install_hook(session.repo(), remote_worker::remote(session.repo()))?;
     if args.push {
         remote_worker::push(session.repo()).context(
             "the release is committed, but not pushed. If the branch has moved, run `git pull --rebase` and this command again",
         )?;
         message = message.about("The commit is pushed.");
     } else if is_changed {
-        message = message.step(roll_step(args.no_commit));
+        message = push_sources
+            .into_iter()
+            .chain([roll_step(args.no_commit)])
+            .fold(message, Message::step);
     }
     session
         .console()
         .text(&session.console().layout().message(&message));
     Ok(())
+}
+
+/// Of the services whose image changes, without those that only work in the background.
+fn interruptions(before: &Model, change: &RepoChange, name: &str) -> Result<Vec<Text>> {
+    let after = change.model()?;
+    let (old, new) = (
+        placement::stack(before, name),
+        placement::stack(&after, name),
+    );
+    Ok(summary::interruptions(new, |service| {
+        old["services"][service]["image"] != new["services"][service]["image"]
+            && !image::is_background(service)
+    }))
 }
 
 impl ReleasedStack {
@@ -87,7 +116,148 @@ impl ReleasedStack {
         })
     }
 
+    /// A key of `x-source`.
+    fn source(&self, key: &str) -> Option<String> {
+        self.compose.field(self.compose.tree.get("x-source")?, key)
+    }
+
+    /// The contexts with stored sources, each with its Dockerfile. `service` limits them to its folder.
+    fn stored(&self, service: Option<&str>) -> Vec<(String, String)> {
+        let parsed = |keys: &Written| {
+            GitContext::parse(&self.compose.origin(keys)?).filter(|it| it.stored_tree().is_some())
+        };
+        let folder = service.map(|name| Some(parsed(&self.compose.service(name).ok()?)?.folder));
+        let services = self.compose.services().into_iter().map(|(_, keys)| keys);
+        let chosen = services.filter(|keys| {
+            parsed(keys).is_some_and(|it| {
+                folder
+                    .as_ref()
+                    .is_none_or(|folder| *folder == Some(it.folder))
+            })
+        });
+        chosen
+            .filter_map(|keys| Some((self.compose.origin(&keys)?, self.compose.dockerfile(&keys))))
+            .collect()
+    }
+
     /// Returns the version for the commit's subject.
+    fn release(
+        &mut self,
+        session: &Checkout,
+        change: &mut RepoChange,
+        args: &AppRelease,
+        copy: &mut FolderCopy,
+    ) -> Result<String> {
+        let (path, service) = (Path::new(&args.version), args.service.as_deref());
+        let is_stored = !self.stored(service).is_empty();
+        // A tag or branch may have the name of a folder, such as `docs`.
+        let is_checkout =
+            is_stored && path.exists() && stored::root_of(path) != stored::root_of(Path::new("."));
+        if args.version.starts_with(['.', '/'])
+            || is_checkout
+            || path.exists() && !self.contexts(session).is_empty()
+        {
+            return self.copy_sources(session, change, path, service, copy);
+        }
+        let given = GitContext::parse(&args.version);
+        if !is_stored || given.is_none() && args.version.contains(':') {
+            return self.set_version(change, args);
+        }
+        ensure!(!args.version.is_empty(), "the version is empty");
+        let mut remote = match given {
+            Some(remote) => remote,
+            None => self.repository_at(session, &args.version)?,
+        };
+        let scratch = tempfile::tempdir()?;
+        let root = remote.check_out(scratch.path())?;
+        copy.confined_to = Some(root.clone());
+        self.copy_sources(session, change, &root, service, copy)
+    }
+
+    fn repository_at(&self, session: &Checkout, revision: &str) -> Result<GitContext> {
+        let url = self
+            .source("repository")
+            .context("the stack has no `x-source`: give a folder, or URL#BRANCH")?;
+        let mut remote = GitContext {
+            url,
+            revision: revision.to_owned(),
+            folder: String::new(),
+        };
+        if GitContext::parse(&remote.url).is_none() {
+            let dir = session.repo().join(&remote.url).canonicalize();
+            let dir = dir.with_context(|| {
+                format!(
+                    "there is no {}: give the application's folder, or URL#BRANCH",
+                    remote.url
+                )
+            })?;
+            let commit = git::elsewhere(
+                &dir,
+                &[
+                    "rev-parse",
+                    "--verify",
+                    "--end-of-options",
+                    &format!("{revision}^{{commit}}"),
+                ],
+            );
+            remote.revision = commit.ok().with_context(|| {
+                format!("{} has no branch, tag or commit {revision}", remote.url)
+            })?;
+            remote.url = dir.display().to_string();
+        }
+        Ok(remote)
+    }
+
+    /// Stores the contexts that are stored already, from the checkout at `root`.
+    fn store_again(
+        &self,
+        cluster: &Path,
+        root: &Path,
+        service: Option<&str>,
+        copy: &mut FolderCopy,
+    ) -> Result<()> {
+        ensure!(
+            stored::root_of(cluster).as_deref() != Some(root),
+            "give the application's checkout, not the cluster's"
+        );
+        for (written, dockerfile) in BTreeSet::from_iter(self.stored(service)) {
+            let dir = root.join(
+                GitContext::parse(&written)
+                    .map(|old| old.folder)
+                    .unwrap_or_default(),
+            );
+            ensure!(
+                dir.join(&dockerfile).is_file() || self.compose.text.contains("dockerfile_inline"),
+                "{} has no {dockerfile}",
+                dir.display()
+            );
+            paths::exclude_beside(&dir, copy);
+            let sources = BuildSources::read(root, &dir, &dockerfile, &copy.excluded)?;
+            copy.store(&sources, cluster, (written, dockerfile))?;
+        }
+        Ok(())
+    }
+
+    /// A context whose files are unchanged keeps its commit, so that its containers stay.
+    fn write_pins(&mut self, change: &mut RepoChange, copy: &FolderCopy) -> Result<()> {
+        let mut pinned = copy.pinned(&self.compose);
+        for (name, new) in &mut pinned {
+            let old = self
+                .compose
+                .origin(&self.compose.service(name)?)
+                .unwrap_or_default();
+            if GitContext::parse(&old)
+                .is_some_and(|it| new.starts_with(&it.url) && it.revision != "HEAD")
+            {
+                *new = old;
+            }
+        }
+        self.compose.set_contexts(&pinned)?;
+        change.put(&self.compose.path, &self.compose.text);
+        Ok(())
+    }
+
+    /// For an image, or a Git URL that the builder fetches.
     fn set_version(&mut self, change: &mut RepoChange, args: &AppRelease) -> Result<String> {
         let (compose, version) = (&self.compose, args.version.as_str());
         let mut services = compose.services();
@@ -162,13 +332,14 @@ impl ReleasedStack {
         used
     }
 
-    /// Replaces what `app add` has copied. The stack keeps its Compose file and its env files.
+    /// Replaces what `app add` has copied or stored. The stack keeps its Compose file and its env files.
     fn copy_sources(
-        &self,
+        &mut self,
         session: &Checkout,
         change: &mut RepoChange,
         path: &Path,
         service: Option<&str>,
+        copy: &mut FolderCopy,
     ) -> Result<String> {
         ensure!(path.exists(), "there is no {}", path.display());
         let dir = if path.is_dir() { path } else { folder_of(path) };
@@ -178,15 +349,24 @@ impl ReleasedStack {
             "{} is in the cluster's repository: commit your changes there, and push",
             dir.display()
         );
-        let mut copy = FolderCopy::default();
-        copy.exclude(session.repo());
         let present = paths::used(&self.compose, &session.repo().join(&self.folder));
-        let mut replaced = match AppSource::at(path) {
-            Ok(AppSource::Compose(file)) => copy_again(&file, &present, service, &mut copy)?,
-            _ => Vec::new(),
+        let root = stored::root_of(dir).map_or_else(|| dir.canonicalize(), Ok)?;
+        let recorded = self.source("file").map(|file| root.join(file));
+        let mut files = [path.to_owned()]
+            .into_iter()
+            .chain(recorded)
+            .chain(COMPOSE_FILES.map(|name| path.join(name)));
+        let mut replaced = match files
+            .find(|file| file.is_file())
+            .filter(|file| !is_dockerfile(file_name(file)))
+        {
+            Some(file) => copy_again(&file, &self.compose, &present, service, copy)?,
+            None => Vec::new(),
         };
-        if replaced.is_empty() {
-            replaced = self.copy_context(&present, dir, service, &mut copy)?;
+        if !self.stored(service).is_empty() {
+            self.store_again(session.repo(), &root, service, copy)?;
+        } else if replaced.is_empty() {
+            replaced = self.copy_context(&present, dir, service, copy)?;
         }
         let within = |path: &str| format!("{}/{path}", self.folder);
         let env_files = present
@@ -207,8 +387,14 @@ impl ReleasedStack {
         {
             change.put(&within(path), bytes);
         }
-        for note in copy.notes() {
-            session.console().note(&clean(&note.plain()));
+        self.write_pins(change, copy)?;
+        if let Some(pin) = copy
+            .pins
+            .values()
+            .next()
+            .filter(|_| copy.pins.values().all(|pin| !pin.revision.is_empty()))
+        {
+            return Ok(format!("{:.7}", pin.revision));
         }
         let described = git::elsewhere(dir, &["describe", "--tags", "--always", "--dirty"]);
         Ok(described.unwrap_or_else(|_| format!("in {}", dir.display())))
@@ -263,11 +449,19 @@ impl ReleasedStack {
 /// Returns none if the stack was not made of this file.
 fn copy_again(
     file: &Path,
+    stack: &ComposeFile,
     present: &[UsedPath],
     service: Option<&str>,
     copy: &mut FolderCopy,
 ) -> Result<Vec<String>> {
-    let (compose, _) = paths::open(file)?;
+    let (mut compose, _) = paths::open(file)?;
+    // A fresh checkout has no `.env`.
+    compose.variables = stack
+        .variables
+        .clone()
+        .into_iter()
+        .chain(compose.variables)
+        .collect();
     let used = paths::used(&compose, folder_of(file));
     let (mut matches, mut replaced) = (Vec::new(), Vec::new());
     for old in present

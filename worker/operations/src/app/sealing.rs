@@ -10,21 +10,29 @@ use windlass_model::model::compose_syntax::{
 use windlass_model::secrets::SecretText;
 
 use super::env_file::EnvFile;
+use super::words::{has_word, is_match};
 
 /// The last words of names.
-const HARMLESS: &str = "BACKEND CONCURRENCY CONNECTION DATABASE DB DEBUG DIR DOMAIN DRIVER EMAIL ENGINE ENV \
-    ENVIRONMENT FILE FROM GID HOST HOSTNAME HOSTS LANG LEVEL LOCALE MODE MODULE NAME ORIGINS PATH PGDATA PGID \
-    PORT PROFILES PUID REGION SIZE TAG TIMEOUT TIMEZONE TYPE TZ UID URI URL USER USERNAME VERSION WORKERS";
+const HARMLESS: &str = "ADAPTER ADDRESS BACKEND BUCKET CHANNEL CLIENT CONCURRENCY CONNECTION CURRENCY DATABASE DB DEBUG DIR \
+    DISK DOMAIN DRIVER EMAIL ENDPOINT ENGINE ENV ENVIRONMENT FILE FILENAME FORMAT FROM GID HOST HOSTNAME HOSTS INTERVAL \
+    LABEL LANG LANGUAGE LENGTH LEVEL LIMIT LOCALE MODE MODULE NAME ORIGIN ORIGINS PATH PGDATA PGID POLICY PORT PREFIX \
+    PROFILES PROTOCOL PROVIDER PUID REGION ROOT SCHEME SERVER SIZE SSLMODE STORE TAG THEME TIMEOUT TIMEZONE TITLE TTL \
+    TYPE TZ UID URI URL USER USERNAME VERSION WORKERS ZONE";
+/// The variables that a build writes into the scripts of a page.
+pub(super) const FOR_BROWSERS: &str = "^(NEXT_PUBLIC|VITE|REACT_APP|VUE_APP)_";
 const SWITCHES: [&str; 9] = ["", "0", "1", "true", "false", "yes", "no", "on", "off"];
 /// Leaves room for a number.
 const LONGEST_NAME: usize = 56;
 
 /// The new secrets of one stack.
+#[derive(Clone, Default)]
 pub(super) struct StackSecrets {
     pub(super) stack: String,
     /// Those of the repository, which are never replaced.
     pub(super) existing: BTreeSet<String>,
     pub(super) values: BTreeMap<String, SecretText>,
+    /// For `x-secrets`.
+    pub(super) generated: Vec<String>,
 }
 
 impl StackSecrets {
@@ -38,6 +46,17 @@ impl StackSecrets {
         let name = format!("{lead}{}_{variable}", self.stack).to_ascii_lowercase();
         let mut name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         name.truncate(LONGEST_NAME);
+        name
+    }
+
+    /// Returns the name of a secret that will be generated. Its end gives the length.
+    pub(super) fn generate(&mut self, variable: &str, is_long: bool) -> String {
+        let mut name = self.name_for(variable);
+        if is_long && !name.ends_with("key_base") {
+            name += "_64";
+        }
+        self.existing.insert(name.clone());
+        self.generated.push(name.clone());
         name
     }
 
@@ -68,8 +87,7 @@ impl StackSecrets {
     pub(super) fn if_password(&mut self, name: &str, value: &str) -> Option<String> {
         let is_literal = variables_in(value).next().is_none();
         let value = value.replace("$$", "$");
-        let is_secret = is_password(name, &value) || has_login(&value);
-        (is_literal && is_secret).then(|| self.reference(name, &value))
+        (is_literal && is_secret(name, &value)).then(|| self.reference(name, &value))
     }
 
     /// `structural`: the variables that are used where no secret can be, such as in `image`.
@@ -107,13 +125,24 @@ impl StackSecrets {
     }
 }
 
+pub(super) fn is_secret(name: &str, value: &str) -> bool {
+    is_password(name, value) || has_login(value)
+}
+
 fn is_harmless(name: &str, value: &str) -> bool {
     let last = name.rsplit('_').next().unwrap_or(name).to_ascii_uppercase();
-    let has_harmless_name = HARMLESS.split(' ').any(|word| word == last);
+    let has_harmless_name = HARMLESS.split(' ').any(|word| word == last)
+        || value.len() <= 5
+            && value.bytes().all(|byte| byte.is_ascii_digit())
+            && !has_word("CODE PIN", name);
     let may_have_login = value.contains(['=', '?']) || value.contains('@') && value.contains(':');
-    let is_hook = name.to_ascii_uppercase().contains("HOOK");
+    let may_grant_access = is_match(
+        "(?i)HOOK|(PASS|PASSWORD|PW|SECRET|TOKEN|KEY)_(CLIENT|ROOT|SERVER|STORE)$",
+        name,
+    );
     SWITCHES.contains(&value.trim().to_ascii_lowercase().as_str())
-        || has_harmless_name && !may_have_login && !is_hook && !has_token(value)
+        || is_match(FOR_BROWSERS, name)
+        || has_harmless_name && !may_have_login && !may_grant_access && !has_token(value)
 }
 
 /// Finds `Host=db;Password=x`, `jdbc:…?password=x` and `https://TOKEN@host`.
@@ -127,7 +156,7 @@ fn has_login(value: &str) -> bool {
 }
 
 /// Whether it has a long run of characters that is no word.
-fn has_token(value: &str) -> bool {
+pub(super) fn has_token(value: &str) -> bool {
     let mut runs = value.split(|c: char| !c.is_ascii_alphanumeric());
     runs.any(|run| run.len() >= 24 || run.len() >= 12 && run.contains(char::is_numeric))
 }

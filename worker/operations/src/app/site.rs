@@ -24,7 +24,11 @@ pub(super) fn write(
         scalar(&draft.name)
     );
     if let Some(path) = &draft.args.health {
-        text += &format!("health: {{ path: {} }}\n", scalar(path));
+        let statuses = match draft.proposal.healthy_statuses {
+            [] => String::new(),
+            several => format!(", status: {several:?}"),
+        };
+        text += &format!("health: {{ path: {}{statuses} }}\n", scalar(path));
     }
     if model.cluster.acme.is_some() {
         text += "tls: true\n";

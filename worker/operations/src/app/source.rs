@@ -1,108 +1,189 @@
-//! Tells apart what `app add` takes.
+//! Tells apart what `app add` takes, and finds its files.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use windlass_model::model::compose_syntax::COMPOSE_FILES;
 use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::model::names::Label;
 
 use super::git_source::GitContext;
-use super::image;
+use super::locate::{self, DEPLOYMENT_FOLDERS, FileSearch};
+use super::names::{file_name, folder_of, is_dockerfile, is_yaml, label, normalized, relative};
+use super::options::AppAddition;
+use super::proposal::frameworks;
+use super::words::has_word;
+use super::{image, stored};
 use crate::BuiltInFiles;
 
-pub(super) enum AppSource {
+pub(super) enum AppRecipe {
     Compose(PathBuf),
-    Dockerfile(PathBuf),
-    Git(GitContext),
+    Dockerfile { context: PathBuf, file: String },
     Image(String),
 }
 
+pub(super) struct AppSource {
+    pub(super) recipe: AppRecipe,
+    pub(super) name: Option<Label>,
+    /// The top of its checkout, or else the folder that was given.
+    pub(super) root: PathBuf,
+    /// Where `root` was cloned from.
+    pub(super) remote: Option<GitContext>,
+    /// What `--file` could name, beginning with the file that was chosen.
+    pub(super) candidates: Vec<String>,
+    /// Whether that choice was arbitrary.
+    pub(super) is_tied: bool,
+}
+
+/// Puts an example or a Git URL's commit into `scratch`. Returns the path to read, unless it is an image.
+pub(super) fn fetch(
+    text: &str,
+    files: &BuiltInFiles,
+    scratch: &Path,
+) -> Result<(Option<PathBuf>, Option<GitContext>)> {
+    if text == "example:shop" {
+        let example = files.catalog.get_dir("examples/stack/stacks/shop/app");
+        let example = example.context("the program lacks the example")?;
+        let (unpacked, named) = (scratch.join(example.path()), scratch.join("shop"));
+        std::fs::create_dir_all(&unpacked)?;
+        example.extract(scratch)?;
+        std::fs::rename(unpacked, &named)?;
+        return Ok((Some(named), None));
+    }
+    ensure!(
+        !text.starts_with("example:"),
+        "the only example is example:shop"
+    );
+    if let Some(mut remote) = GitContext::parse(text) {
+        let root = remote.check_out(scratch)?;
+        let path = root
+            .join(&remote.folder)
+            .canonicalize()
+            .ok()
+            .filter(|path| path.starts_with(&root));
+        let path = path.with_context(|| format!("{} has no {}", remote.url, remote.folder))?;
+        return Ok((Some(path), Some(remote)));
+    }
+    if Path::new(text).exists() {
+        return Ok((Some(text.into()), None));
+    }
+    ensure!(
+        image::is_reference(text) && !is_yaml(text) && !text.ends_with(".git"),
+        "{text} is no file, folder, Git URL or image"
+    );
+    Ok((None, None))
+}
+
 impl AppSource {
-    /// An example is unpacked into `scratch`.
-    pub(super) fn find(text: &str, files: &BuiltInFiles, scratch: &Path) -> Result<Self> {
-        if text == "example:shop" {
-            let example = files.catalog.get_dir("examples/stack/stacks/shop/app");
-            let example = example.context("the program lacks the example")?;
-            let (unpacked, named) = (scratch.join(example.path()), scratch.join("shop"));
-            std::fs::create_dir_all(&unpacked)?;
-            example.extract(scratch)?;
-            std::fs::rename(unpacked, &named)?;
-            return Self::at(&named);
-        }
-        ensure!(
-            !text.starts_with("example:"),
-            "the only example is example:shop"
-        );
-        if let Some(context) = GitContext::parse(text) {
-            return Ok(Self::Git(context));
-        }
-        if Path::new(text).exists() {
-            return Self::at(Path::new(text));
-        }
-        ensure!(
-            image::is_reference(text) && !is_yaml(text) && !text.ends_with(".git"),
-            "{text} is no file, folder, Git URL or image"
-        );
-        Ok(Self::Image(text.to_owned()))
-    }
-
-    pub(super) fn at(path: &Path) -> Result<Self> {
-        let name = file_name(path).to_ascii_lowercase();
-        if path.is_dir() {
-            let names = COMPOSE_FILES
-                .into_iter()
-                .chain(["Dockerfile", "Containerfile"]);
-            match names
-                .map(|name| path.join(name))
-                .find(|file| file.is_file())
-            {
-                Some(file) => Self::at(&file),
-                None => bail!(
-                    "{} has neither a Compose file nor a Dockerfile",
-                    path.display()
-                ),
-            }
-        } else if !is_yaml(&name) && (name.contains("dockerfile") || name == "containerfile") {
-            Ok(Self::Dockerfile(path.to_owned()))
-        } else {
-            Ok(Self::Compose(path.to_owned()))
+    pub(super) fn of_image(image: &str) -> Self {
+        Self {
+            recipe: AppRecipe::Image(image.to_owned()),
+            name: label(ImageName::parse(image).base),
+            root: PathBuf::new(),
+            remote: None,
+            candidates: Vec::new(),
+            is_tied: false,
         }
     }
 
-    pub(super) fn name(&self) -> Option<Label> {
-        let name = match self {
-            Self::Compose(file) | Self::Dockerfile(file) => {
-                file_name(&folder_of(file).canonicalize().ok()?).to_owned()
-            }
-            Self::Git(context) => {
-                let path = format!("{}/{}", context.url.replace(':', "/"), context.folder);
-                file_name(Path::new(&path))
-                    .trim_end_matches(".git")
-                    .to_owned()
-            }
-            Self::Image(image) => ImageName::parse(image).base.to_owned(),
+    pub(super) fn at(path: &Path, remote: Option<GitContext>, args: &AppAddition) -> Result<Self> {
+        let dir = if path.is_dir() { path } else { folder_of(path) }.canonicalize()?;
+        let top = stored::root_of(&dir);
+        let home = outside_deployment_folders(&dir, top.as_deref());
+        let search = FileSearch {
+            dir: &dir,
+            is_url: remote.is_some(),
+            has_options: args.describes_application(),
         };
-        label(&name)
+        let (candidates, is_tied) = match &args.file {
+            Some(_) if !path.is_dir() => {
+                bail!("with --file, give the folder instead of {}", path.display())
+            }
+            Some(file) => (vec![file.clone()], false),
+            None if path.is_dir() => search.candidates(),
+            None => (vec![file_name(path).to_owned()], false),
+        };
+        let chosen = candidates.first().with_context(|| {
+            format!(
+                "{} has neither a Compose file nor a Dockerfile. {}",
+                path.display(),
+                frameworks::dockerfile_advice(&dir)
+            )
+        })?;
+        let file = normalized(&dir.join(chosen));
+        ensure!(file.is_file(), "{} has no {chosen}", path.display());
+        let root = top.unwrap_or_else(|| home.to_owned());
+        let recipe = if is_dockerfile(file_name(&file)) || args.file.is_some() && !is_yaml(chosen) {
+            let is_own_project =
+                frameworks::is_project(folder_of(&file)) && folder_of(&file).starts_with(&dir);
+            let given = Some(dir.as_path()).filter(|_| args.file.is_some() && !is_own_project);
+            let context = match &args.context {
+                Some(context) => dir
+                    .join(context)
+                    .canonicalize()
+                    .with_context(|| format!("there is no folder {context}"))?,
+                None => locate::context_of(&file, given, &root),
+            };
+            AppRecipe::Dockerfile {
+                file: relative(&file, &context),
+                context,
+            }
+        } else {
+            ensure!(
+                args.context.is_none(),
+                "--context needs a Dockerfile: name it with --file"
+            );
+            AppRecipe::Compose(if path.is_dir() {
+                path.join(chosen)
+            } else {
+                path.to_owned()
+            })
+        };
+        Ok(Self {
+            recipe,
+            name: label(file_name(home)),
+            root,
+            remote,
+            candidates,
+            is_tied,
+        })
+    }
+
+    /// A path as the application's repository has it.
+    pub(super) fn shown(&self, path: &Path) -> String {
+        let dir = folder_of(path)
+            .canonicalize()
+            .unwrap_or_else(|_| folder_of(path).to_owned());
+        relative(&dir.join(file_name(path)), &self.root)
+    }
+
+    /// Somebody else's repository must not name the owner's files.
+    pub(super) fn refuse_outside(&self, path: &Path) -> Result<()> {
+        let is_outside = path
+            .canonicalize()
+            .is_ok_and(|real| !real.starts_with(&self.root));
+        ensure!(
+            self.remote.is_none() || !is_outside,
+            "{} leads out of the repository",
+            path.display()
+        );
+        Ok(())
     }
 }
 
-pub(super) fn label(text: &str) -> Option<Label> {
-    let name = text.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
-    name.to_ascii_lowercase().trim_matches('-').parse().ok()
-}
-
-pub(super) fn is_yaml(name: &str) -> bool {
-    name.ends_with(".yaml") || name.ends_with(".yml")
-}
-
-pub(super) fn file_name(path: &Path) -> &str {
-    path.file_name()
-        .and_then(|name| name.to_str())
-        .unwrap_or_default()
-}
-
-pub(super) fn folder_of(file: &Path) -> &Path {
-    let parent = file.parent().filter(|dir| !dir.as_os_str().is_empty());
-    parent.unwrap_or_else(|| Path::new("."))
+/// `shop` for `shop/docker/alpine`. Outside of Git, only the folder's own name counts.
+fn outside_deployment_folders<'d>(dir: &'d Path, top: Option<&Path>) -> &'d Path {
+    let is_deployment = |dir: &&Path| {
+        file_name(dir)
+            .trim_start_matches('.')
+            .split(['-', '_'])
+            .all(|word| has_word(DEPLOYMENT_FOLDERS, word))
+    };
+    let inner = dir
+        .ancestors()
+        .take_while(|inner| top.map_or_else(|| is_deployment(inner), |top| *inner != top));
+    inner
+        .filter(is_deployment)
+        .last()
+        .and_then(Path::parent)
+        .unwrap_or(dir)
 }

@@ -2,17 +2,22 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::yaml::Written;
 use windlass_report::report::message::Text;
 
-use super::compose_file::{ComposeFile, flow, items, list, literal, map};
+use super::compose_file::{
+    ComposeFile, EnvironmentEntry, dependencies, flow, items, list, literal, map, merged,
+};
+use super::dockerfile::BuildStage;
 use super::draft::StackDraft;
-use super::image::BuildStage;
+use super::names::label;
 use super::options::AppDatabase;
-use super::source::label;
+use super::summary::kept_folders;
+use super::words::is_match;
 use crate::setup::yaml_edit::{self, scalar};
 
 /// What a migration takes over from the application's service.
@@ -22,15 +27,15 @@ const COMPLETED: &str = "service_completed_successfully";
 
 /// A new file. `origin` is its line with `image` or `build`.
 pub(super) fn generate(
-    draft: &mut StackDraft<'_>,
+    draft: &StackDraft<'_>,
     origin: &str,
-    stage: BuildStage,
+    stage: &BuildStage,
 ) -> Result<ComposeFile> {
     let mut volumes = draft.args.volumes.clone();
     for path in &stage.volumes {
         let path = path.trim_end_matches('/');
         if !volumes.iter().any(|(_, mounted)| mounted == path) && path != "/tmp" {
-            volumes.extend(label(path).map(|name| (name, path.to_owned())));
+            volumes.extend(label(path).map(|name| (name.to_string(), path.to_owned())));
         }
     }
     let mut text =
@@ -64,15 +69,14 @@ pub(super) fn generate(
     for (name, _) in &volumes {
         declare_volume(&mut compose, name.as_str())?;
     }
-    draft.exposed.insert(web.to_owned(), stage.tcp_ports);
     Ok(compose)
 }
 
-/// Adds volumes and a migration to the owner's file.
-pub(super) fn extend(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
-    let named = draft.args.service.as_deref();
+/// Adds build arguments, volumes and a migration to the owner's file.
+pub(super) fn extend(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
+    add_arguments(draft, compose)?;
     for (name, path) in &draft.args.volumes {
-        for (service, _) in compose.application(named)? {
+        for (service, _) in draft.application(compose)? {
             compose.append(&service, "volumes", &mount(name.as_str(), path))?;
         }
         declare_volume(compose, name.as_str())?;
@@ -85,7 +89,7 @@ pub(super) fn extend(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Resul
         "{} already has a service migrate: omit --migrate",
         compose.path
     );
-    let services = compose.application(named)?;
+    let services = draft.application(compose)?;
     // The job cannot wait for services that wait for it, so it copies one that needs none of them.
     let is_independent = |service: &Written| {
         let needed = dependencies(service);
@@ -108,8 +112,93 @@ pub(super) fn extend(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Resul
         .try_for_each(|(name, _)| depend(compose, name, "migrate", COMPLETED))
 }
 
+fn add_arguments(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
+    let added = draft.build_arguments()?;
+    for (name, service) in draft
+        .application(compose)?
+        .iter()
+        .filter(|_| !added.is_empty())
+    {
+        let old = service
+            .get("build")
+            .into_iter()
+            .flat_map(|build| EnvironmentEntry::under(build, "args"));
+        let kept = old
+            .filter(|entry| !added.contains_key(entry.name))
+            .map(|entry| {
+                (
+                    entry.name,
+                    entry.value.map_or_else(|| "null".to_owned(), scalar),
+                )
+            });
+        let all = kept.chain(
+            added
+                .iter()
+                .map(|(name, value)| (name.as_str(), scalar(value))),
+        );
+        compose.set_in_build(name, "args", map(all))?;
+    }
+    Ok(())
+}
+
+/// Lets the services that answer visitors start first, if their volumes evidently hold only uploads
+/// and static files. `stack` is the file's normal form.
+pub(super) fn start_first(
+    draft: &mut StackDraft<'_>,
+    compose: &mut ComposeFile,
+    stack: &serde_json::Value,
+) -> Result<()> {
+    const SHAREABLE: &str =
+        r"/(assets|attachments|avatars|media\w*|public\w*|static\w*|\w*uploads?)(/|$)";
+    let proposal = draft.proposal;
+    let is_shareable = |folder: &&str| {
+        let is_near = |other: &std::path::PathBuf| {
+            other.starts_with(folder) || Path::new(folder).starts_with(other)
+        };
+        let is_named = is_match(SHAREABLE, folder)
+            && !is_match(
+                r"data|db\b|sqlite",
+                folder.rsplit('/').next().unwrap_or_default(),
+            );
+        (is_named
+            || proposal.uploads.iter().any(|uploads| {
+                uploads == Path::new(folder) || is_near(uploads) && folder.ends_with("/storage")
+            }))
+            && !proposal.database_folders.iter().any(is_near)
+    };
+    for name in BTreeSet::from_iter(
+        proposal
+            .application
+            .first()
+            .into_iter()
+            .chain([&proposal.site.0]),
+    ) {
+        let folders = kept_folders(&stack["services"][name]);
+        for folder in folders
+            .iter()
+            .filter(|folder| is_match(r"/(build|dist|node_modules|vendor|\.next)$", folder))
+        {
+            let words = "{} has a volume at {}, which keeps the first image's files and hides those of later releases.";
+            draft.warnings.push(Text::fill(words, [name, *folder]));
+        }
+        if draft.args.guesses
+            && stack["replacement"][name] == "volume"
+            && folders.iter().all(is_shareable)
+        {
+            let order = vec![("update_config", "{ order: start-first }".to_owned())];
+            compose.set_alone(
+                name,
+                "deploy",
+                &merged(compose.service(name)?.get("deploy"), order),
+            )?;
+            draft.notes.push(Text::fill("{} starts first in a release, because its volumes hold only uploads or static files.", [name]));
+        }
+    }
+    Ok(())
+}
+
 /// Adds the database and the secrets that must be declared.
-pub(super) fn connect(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
+pub(super) fn connect(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
     if let Some(kind) = draft.args.database {
         ensure!(
             compose.service("db").is_err(),
@@ -122,11 +211,8 @@ pub(super) fn connect(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> 
             }
             AppDatabase::Postgres => add_postgres(draft, compose)?,
         }
-        draft.notes.push(Text::from(
-            "The application finds its database in DATABASE_URL.",
-        ));
     }
-    for secret in &draft.generated {
+    for secret in &draft.secrets.generated {
         compose.edit(|text| yaml_edit::append(text, &["x-secrets"], secret))?;
     }
     for (id, secret) in &draft.git_secrets {
@@ -138,7 +224,11 @@ pub(super) fn connect(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> 
 
 fn add_postgres(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
     let mut networks = BTreeSet::new();
-    for (name, service) in compose.application(draft.args.service.as_deref())? {
+    let job = compose
+        .service("migrate")
+        .ok()
+        .map(|job| ("migrate".to_owned(), job));
+    for (name, service) in draft.application(compose)?.into_iter().chain(job) {
         depend(compose, &name, "db", "service_healthy")?;
         let first = items(&service, "networks").first().and_then(|node| {
             node.text()
@@ -162,7 +252,7 @@ volumes: [\"postgres:/var/lib/postgresql/data\"]",
 
 /// The registry that `--registry-user` is for.
 pub(super) fn registry(draft: &StackDraft<'_>, compose: &ComposeFile) -> Result<String> {
-    let services = compose.application(draft.args.service.as_deref())?;
+    let services = draft.application(compose)?;
     let image = services
         .iter()
         .find_map(|(_, service)| compose.field(service, "image"));
@@ -185,31 +275,15 @@ fn mount(name: &str, path: &str) -> String {
 }
 
 fn declare_volume(compose: &mut ComposeFile, name: &str) -> Result<()> {
-    if compose
-        .section("volumes")
-        .iter()
-        .any(|(other, _)| other == name)
+    if name.starts_with('.')
+        || compose
+            .section("volumes")
+            .iter()
+            .any(|(other, _)| other == name)
     {
         return Ok(());
     }
     compose.edit(|text| yaml_edit::set(text, &["volumes", name], "{}"))
-}
-
-/// `depends_on` in its long form.
-fn dependencies(service: &Written) -> Vec<(&str, String)> {
-    let mut all = Vec::new();
-    for item in items(service, "depends_on") {
-        all.extend(
-            item.text()
-                .map(|name| (name, "{ condition: service_started }".to_owned())),
-        );
-        all.extend(
-            item.entries()
-                .iter()
-                .map(|(name, how)| (name.as_str(), flow(how))),
-        );
-    }
-    all
 }
 
 fn depend(compose: &mut ComposeFile, name: &str, on: &str, condition: &str) -> Result<()> {

@@ -9,7 +9,7 @@ use windlass_adapters::git::checkout;
 use windlass_adapters::node::SshTarget;
 
 use crate::checkout::Checkout;
-use crate::setup::git;
+use crate::setup::{git, source_branch};
 use crate::shell_word::quoted;
 
 /// Git replaces `%s` with the service that it wants.
@@ -66,12 +66,17 @@ pub(super) fn clone_command(target: &SshTarget, path: &str) -> String {
     format!(r#"git clone{options} "ssh://{user}@{host}:{port}{path}""#)
 }
 
-/// Pushes to the worker's own repository if `connect` has added it, and otherwise to `origin`.
-pub(crate) fn push(dir: &Path) -> Result<()> {
+/// The worker's own repository if `connect` has added it, and otherwise `origin`.
+pub(crate) fn remote(dir: &Path) -> &'static str {
     let url = git::run(dir, &["config", "remote.windlass.url"]);
     let is_added = url.is_ok_and(|url| url.ends_with(TRANSPORT_END));
-    let remote = if is_added { "windlass" } else { "origin" };
+    if is_added { "windlass" } else { "origin" }
+}
+
+pub(crate) fn push(dir: &Path) -> Result<()> {
+    let remote = remote(dir);
     let url = git::run(dir, &["remote", "get-url", remote])?;
+    source_branch::push(dir, remote)?;
     let mut words = vec!["push", remote, "HEAD"];
     // The caller shows its own progress. A forge may not take push options.
     words.extend(

@@ -378,6 +378,11 @@ impl Installation<'_> {
         };
         let mut message =
             Message::new(Level::Fine, format!("The worker runs on {}.", self.names()));
+        if let Some(step) =
+            crate::setup::source_branch::install_hook(repo, git_remote::remote(repo))?
+        {
+            message = message.step(step);
+        }
         if has_committed {
             message = message.about("Its settings and public keys are committed.");
         }

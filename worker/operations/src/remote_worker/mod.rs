@@ -10,7 +10,7 @@ mod payload;
 mod public_keys;
 mod workers;
 
-pub(crate) use git_remote::push;
+pub(crate) use git_remote::{push, remote};
 pub use link::WorkerLink;
 pub use options::InstallOptions;
 pub use workers::has_worker;

@@ -14,6 +14,7 @@ pub mod memory;
 pub mod owner_keys;
 pub(super) mod platform;
 mod shared_connection;
+pub(crate) mod source_branch;
 pub mod wanted_secrets;
 pub(super) mod worker_program;
 pub(super) mod yaml_edit;

@@ -17,7 +17,10 @@ pub struct WantedSecret {
 
 impl WantedSecret {
     pub fn generate(&self, name: &str) -> anyhow::Result<SecretText> {
-        if self.is_password {
+        if self.is_password && (name.ends_with("_64") || name.ends_with("key_base")) {
+            // Phoenix refuses a shorter SECRET_KEY_BASE.
+            generate::hexadecimal(64)
+        } else if self.is_password {
             generate::password()
         } else {
             generate::secret(self.kind, name)

@@ -23,6 +23,7 @@ mod roll_connections;
 pub mod roll_log;
 mod rollback;
 pub mod roller;
+pub mod sources;
 pub(crate) mod unresolved;
 pub mod zone_serials;
 

@@ -105,6 +105,7 @@ impl<F: Fleet> Reconciler<F> {
             PlanResult::Ended(ended) => return Ok(RollResult::Ended(ended)),
             PlanResult::Planned(planned) => planned,
         };
+        Box::pin(self.roller.deliver_sources(&planned, &self.pipeline.source)).await;
         let prober = self.roller.fleet.prober();
         let PlannedRoll {
             plan,

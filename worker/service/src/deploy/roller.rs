@@ -5,20 +5,22 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::Context as _;
+use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
-use windlass_adapters::git::source::GitSource;
+use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_adapters::store::Store;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::Plan;
 use windlass_model::ids::ClusterName;
 use windlass_model::model::Model;
+use windlass_report::report::escape::clean;
 
-use super::branch_monitor;
 use super::fleet::Fleet;
 use super::newer_commit::NewerCommitWatch;
 use super::results::PlannedRoll;
 use super::roll_log::DeployObserver;
+use super::{branch_monitor, sources};
 use crate::pipeline::error::EventError;
 use crate::roll::live_status::LiveStatus;
 use crate::roll::{Driver, RollPermit, RollSignals, StoreJournal};
@@ -55,6 +57,30 @@ impl<F: Fleet> Roller<F> {
             tokio::spawn(async move { nodes.log_in(&name).await });
         }
         Ok(nodes)
+    }
+
+    pub(super) async fn deliver_sources(
+        &self,
+        planned: &PlannedRoll<F::Nodes>,
+        source: &GitSource,
+    ) {
+        let (plan, mirror) = (&planned.plan, source.mirror_dir().await);
+        let tell = |line: String| {
+            tracing::info!(cluster = %plan.cluster, "{line}");
+            self.live
+                .surveys()
+                .change_progress(&plan.cluster, |progress| {
+                    progress.add_line(clean(&line), Timestamp::now());
+                });
+        };
+        let delivery = sources::deliver(
+            &*planned.nodes,
+            plan,
+            &planned.rendered.bundle,
+            &mirror,
+            &tell,
+        );
+        self.stop.run_until_cancelled(delivery).await;
     }
 
     /// Carries out a whole roll, with its journal in this worker's database.

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -99,17 +100,16 @@ def _pull_base(pull: pulls.Pull, report: Report) -> None:
 
 
 def _run(arguments: list[str], environment: dict[str, str], report: Report, note_base: Callable[[str], None]) -> None:
-    limits, shown = Limits(), set()
+    limits, steps = Limits(), build_plan.RunningSteps()
 
     def watch(line: str) -> None:
         if not line:
             limits.enforce()
-            report("")
+            report(steps.silent(time.monotonic()))
         elif found := build_plan.LOOKUP.match(line):
             note_base(found[1])
-        elif (found := build_plan.INSTRUCTION.match(line)) and line not in shown:
-            shown.add(line)
-            report(found[1])
+        elif step := steps.after(line):
+            report(step)
 
     try:
         run(["docker", "build", *arguments], watch, environment)
@@ -119,7 +119,7 @@ def _run(arguments: list[str], environment: dict[str, str], report: Report, note
             raise pulls.error_of(image, cause) from error
         if cause.endswith(": 137"):
             cause = f"a step was killed, probably because it needs more than {limits}"
-        raise StepError(cause, error.output) from error
+        raise StepError(build_plan.with_advice(cause), error.output) from error
 
 
 def _trim_cache() -> None:

@@ -39,6 +39,38 @@ class Copy:
     target: str
 
 
+class RunningSteps:
+    """Picks the instructions that run from BuildKit's output, which also names the cached ones, in any order."""
+
+    def __init__(self) -> None:
+        self._seen: set[str] = set()
+        self._pending = ""
+        self._silent_since: float | None = None
+
+    def after(self, line: str) -> str:
+        """The instruction to show after this line, or an empty text."""
+        if " sha256:" in line and len(line.split()) == 2:
+            return ""
+        shown = "" if line.endswith(" CACHED") else self._pending
+        found = INSTRUCTION.match(line)
+        self._pending = found[1] if found and found[1] not in self._seen else ""
+        self._seen.add(self._pending)
+        self._silent_since = None
+        return shown
+
+    def silent(self, now: float) -> str:
+        """The same for an instruction that has printed nothing for a second."""
+        if self._silent_since is None:
+            self._silent_since = now
+        return self.after("") if now - self._silent_since >= 1 else ""
+
+
+def with_advice(cause: str) -> str:
+    if re.search(r"unknown (flag|instruction)", cause, re.IGNORECASE):
+        return f"{cause}. For newer syntax, make `# syntax=docker/dockerfile:1` the Dockerfile's first line"
+    return cause
+
+
 def steps(image: str, targets: Sequence[str], builders: Sequence[str], peers: Sequence[Peer]) -> list[Build | Copy]:
     """One build for each processor that has no copy yet, on the first of `builders` that can. A rollback has no builders."""
     by_name = {peer.name: peer for peer in peers}

@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 
 from ..errors import RetryLater, StepError
 from ..rendered import PinnedCommit, Recipe
+from . import stored
 from .work import CommandError, Report, install, quietly, run
 
 TOKEN, KEY = "GIT_AUTH_TOKEN", "GIT_SSH_KEY"
@@ -22,7 +23,10 @@ def provide(recipe: Recipe, work: Path, secrets: Path, report: Report) -> tuple[
         _unpack(recipe, root)
         (work / "Dockerfile.dockerignore").write_text("# Windlass has left out the excluded files.\n")
         return root, dockerfile
-    _check_out(recipe.git, root, _git_environment(recipe, recipe.git, secrets), report)
+    if recipe.git.url.startswith(stored.SCHEME):
+        stored.check_out(recipe.git.url.removeprefix(stored.SCHEME), root, report)
+    else:
+        _check_out(recipe.git, root, _git_environment(recipe, recipe.git, secrets), report)
     context = _existing(root, root / recipe.git.folder)
     return context, dockerfile if recipe.instructions else _existing(root, context / recipe.dockerfile)
 

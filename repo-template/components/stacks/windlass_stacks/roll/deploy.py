@@ -9,7 +9,7 @@ from typing import assert_never
 
 from windlass_lib import docker
 
-from ..builds import builds
+from ..builds import builds, stored
 from ..database import guard as database_guard
 from ..definitions import Service, Stack, is_rollback, node
 from ..errors import RetryLater, StepError
@@ -91,6 +91,8 @@ def switch(stacks: list[Stack]) -> None:
     LAST_TO_ROLL_BACK.unlink(missing_ok=True)
     with _lenient_in_rollback():
         guard.report_unmounted([update for update in planned if update.service.may_run_here])
+    if not is_rollback():
+        stored.prune()
 
 
 def prune(stacks: list[Stack]) -> None:

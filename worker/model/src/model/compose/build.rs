@@ -14,7 +14,7 @@ use crate::ids::Digest;
 use crate::yaml::{At, Written};
 
 /// Swarm tries to pull each tag before it uses the local image. Nothing can listen on this port.
-const NO_REGISTRY: &str = "localhost:0";
+pub(super) const NO_REGISTRY: &str = "localhost:0";
 
 const NETWORK: Unit<String> = Unit {
     parse: |text| {
@@ -166,7 +166,7 @@ fn settings(
 fn tag(build: &Build) -> String {
     let digest = Digest::of(&serde_json::to_vec(build).unwrap_or_default()).short();
     match &build.settings.git {
-        Some(git) => format!("{:.7}-{digest}", git.commit),
-        None => digest,
+        Some(git) if !git.commit.is_empty() => format!("{:.7}-{digest}", git.commit),
+        _ => digest,
     }
 }

@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+use super::dockerfile::unportable;
 use super::dockerignore::DockerIgnore;
 use super::folder;
 use super::reader::{StackReader, short};
@@ -14,11 +15,14 @@ use crate::ids::{Digest, is_full_commit};
 use crate::model::files::{POINTER, is_taken, pointer};
 use crate::yaml::At;
 
+/// Begins the URL of sources in the cluster's own repository: `tree://TREE#COMMIT:FOLDER`. The commit
+/// only names the version, and uncommitted files have none.
+pub const STORED_TREE: &str = "tree://";
 /// In Base64 it must fit into one rendered file.
 const LARGEST_CONTEXT: usize = 10 << 20;
 const ALL_CONTEXTS: usize = 30 << 20;
 const USE_GIT: &str =
-    "exclude files in `.dockerignore`, or build from a Git URL, which has no limit";
+    "exclude files in `.dockerignore`, or commit the sources in a Git repository of their own";
 
 pub(super) fn is_url(context: &str) -> bool {
     context
@@ -33,7 +37,9 @@ pub(super) fn git_source(
 ) -> Option<PinnedCommit> {
     let (url, fragment) = context.split_once('#').unwrap_or((context, ""));
     let (commit, folder) = fragment.split_once(':').unwrap_or((fragment, ""));
+    let tree = url.strip_prefix(STORED_TREE);
     let is_git = match url.split_once("://") {
+        _ if tree.is_some_and(is_full_commit) => true,
         Some((scheme, _)) => ["https", "http", "ssh", "git"].contains(&scheme),
         None => url.split(':').next().is_some_and(|host| host.contains('@')),
     };
@@ -47,7 +53,12 @@ pub(super) fn git_source(
             "the URL contains a password",
             "remove it, and list the secret `GIT_AUTH_TOKEN` in the build's `secrets`",
         )
-    } else if !is_full_commit(commit) {
+    } else if tree.is_some() && !reader.has_stored_sources {
+        (
+            "your copy of the component `stacks` cannot build stored sources",
+            "run `windlass component update`",
+        )
+    } else if !(is_full_commit(commit) || tree.is_some() && commit.is_empty()) {
         (
             "the URL names no commit, and a branch or tag can move",
             "end it with `#` and all 40 digits of a commit, which `git ls-remote URL` lists",
@@ -119,10 +130,11 @@ pub(super) fn pack(
         };
         reader.charge(bytes.len())?;
         reader.state.inputs.insert(dockerfile.clone());
-        build.instructions = String::from_utf8_lossy(bytes)
-            .lines()
-            .map(str::to_owned)
-            .collect();
+        let text = String::from_utf8_lossy(bytes);
+        for finding in unportable(&dockerfile, &text) {
+            reader.report(finding);
+        }
+        build.instructions = text.lines().map(str::to_owned).collect();
     }
     let rules = ignore_rules(reader, root, &dockerfile, at)?;
     // Otherwise each changed setting would build a new image.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::collisions::PortAdvisor;
+use super::image_name::is_backend;
 use super::stack::{PublishedPort, Service, Stack};
 use crate::codes::plan::PORT_CLOSED;
 use crate::finding::{Finding, Findings, Location, Severity};
@@ -52,14 +53,20 @@ pub(super) fn check(snapshot: &Snapshot, model: &Model, stacks: &[Stack], findin
                 let at = first.location(&stack.file);
                 if !errors.contains(&at) {
                     let forward = advisor.forward(stack, service, first, last);
-                    findings.push(finding(stack, first, last, &forward).at(at));
+                    findings.push(finding(stack, service, first, last, &forward).at(at));
                 }
             }
         }
     }
 }
 
-fn finding(stack: &Stack, first: &PublishedPort, last: u16, forward: &str) -> Finding {
+fn finding(
+    stack: &Stack,
+    service: &Service,
+    first: &PublishedPort,
+    last: u16,
+    forward: &str,
+) -> Finding {
     let (name, port, protocol) = (&stack.name, first.published, first.protocol);
     let end = if last == port {
         String::new()
@@ -70,7 +77,12 @@ fn finding(stack: &Stack, first: &PublishedPort, last: u16, forward: &str) -> Fi
         "port {port}{end}/{protocol} is closed to the outside, because no site or forward uses it"
     );
     let mut hint = format!("to open it to everyone, {forward}");
-    if protocol == "tcp" && last == port {
+    if stack.servers.contains_key(service.name.as_str()) || is_backend(&service.image) {
+        hint = format!(
+            "remove this port: `{}` is a database or cache, which the stack's services reach by its name",
+            service.name
+        );
+    } else if protocol == "tcp" && last == port {
         hint += &format!(". For HTTP, write a site on the stack {name} instead");
     }
     hint += ". If only the cluster uses it, add the comment `# accept: WL444`";

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::image_name::ImageName;
+use super::image_name::{ImageName, is_backend, is_proxy};
 use super::mounted_files::{self, FileSources};
 use super::networks::{self, Networks};
 use super::reader::{StackReader, short};
@@ -301,7 +301,11 @@ fn database(
 fn version(services: &BTreeMap<String, Service>) -> String {
     let rank = |it: &&Service| {
         (
+            matches!(it.kind, ServiceKind::Job | ServiceKind::Scheduled),
+            is_backend(&it.image),
+            is_proxy(&it.image) || is_proxy(&it.name),
             it.kind != ServiceKind::Published,
+            !it.image.starts_with(build::NO_REGISTRY),
             it.name.line,
             it.name.column,
         )

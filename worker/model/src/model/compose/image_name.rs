@@ -54,6 +54,18 @@ impl<'a> ImageName<'a> {
     }
 }
 
+/// Whether the image is a database, cache or queue.
+pub fn is_backend(image: &str) -> bool {
+    const BACKENDS: &str = "clickhouse-server elasticsearch keydb mariadb meilisearch memcached mongo mysql opensearch \
+                            pgvector postgis postgres postgresql rabbitmq redis redis-stack-server timescaledb valkey";
+    super::keys::has(BACKENDS, ImageName::parse(image).base)
+}
+
+pub fn is_proxy(image: &str) -> bool {
+    const PROXIES: &str = "caddy caddy-docker-proxy haproxy httpd https-portal nginx nginx-proxy nginx-unprivileged swag traefik varnish";
+    super::keys::has(PROXIES, ImageName::parse(image).base)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -31,6 +31,7 @@ mod data_folders;
 mod databases;
 mod dependencies;
 mod deploy;
+mod dockerfile;
 pub(super) mod dockerignore;
 mod document;
 mod dotenv;
@@ -73,6 +74,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
         let backed_up = placement::component_nodes(model, snapshot, backups::COMPONENT);
         let runs_late_jobs = folder::has_feature(snapshot, schema, "late_jobs");
         let (can_build, mut packed) = (folder::has_feature(snapshot, schema, "builds"), 0);
+        let has_stored_sources = folder::has_feature(snapshot, schema, "stored_sources");
         findings.extend(folder::strays(snapshot, kind));
         for name in names(snapshot, kind, findings) {
             let folder = format!("{kind}/{name}");
@@ -88,6 +90,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
                 known_secrets: &known,
                 runs_late_jobs,
                 can_build,
+                has_stored_sources,
                 state: Collected::default(),
             };
             reader.state.packed = packed;

@@ -35,6 +35,7 @@ pub(super) struct StackReader<'a> {
     /// Whether the component can run a job after the published services.
     pub(super) runs_late_jobs: bool,
     pub(super) can_build: bool,
+    pub(super) has_stored_sources: bool,
     pub(super) state: Collected,
 }
 

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-pub use super::image_name::ImageName;
+pub use super::build_context::STORED_TREE;
+pub use super::dockerfile::{instructions, unportable};
+pub use super::image_name::{ImageName, is_backend, is_proxy};
 use super::text::{self, Interpolated};
 use super::{dotenv, folder, variables};
 

@@ -83,14 +83,17 @@ impl Follower<'_> {
 
     async fn follow(&mut self, commit: Option<String>) -> Result<(Message, StatusVerdict)> {
         let (api, cluster) = (self.api, &self.deployer.reconciler.cluster);
+        let seen = api.store.cluster(cluster).await?.seen;
         let progress = api.live.surveys().progress(cluster);
-        let mut line = match progress.has_event || progress.began.is_some() {
-            true => progress.first_line,
-            false => progress.total,
-        };
         let mut position = match self.arrival(commit).await? {
             Ok(position) => position,
             Err(message) => return Ok((message, StatusVerdict::Findings)),
+        };
+        // Otherwise the earlier lines are about another commit.
+        let is_begun = seen.as_ref() == Some(&position.head);
+        let mut line = match is_begun && (progress.has_event || progress.began.is_some()) {
+            true => progress.first_line,
+            false => progress.total,
         };
         let (mut read_at, mut has_woken) = (None, false);
         loop {

@@ -1,0 +1,70 @@
+//! Applications' sources, which a branch of the cluster's repository stores as Git trees.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{Seek as _, Write as _};
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use git2::{ObjectType, Oid, Repository};
+
+pub const MOST_BYTES: u64 = 500 << 20;
+pub const MOST_FILES: usize = 200_000;
+/// libgit2 packs all refs of a local remote that the mirror lacks, so each fetch must include this one.
+pub(super) const REFSPEC: &str = "+refs/heads/windlass-sources:refs/windlass/sources";
+
+/// A tar.gz of `trees/TREE`, which lists `MODE BLOB PATH` with a NUL after each, and of
+/// `blobs/BLOB` for the files that are not `present`. Also returns its unpacked size.
+pub fn archive(dir: &Path, tree: &str, present: &BTreeSet<&str>) -> Result<(File, u64)> {
+    let repository = Repository::discover(dir)?;
+    let (listing, blobs) = list(&repository, tree.parse()?)?;
+    // /tmp may be in memory.
+    let file = tempfile::tempfile_in(repository.path())?;
+    let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::fast()));
+    let mut size = 0;
+    let mut append = |path: String, bytes: &[u8]| {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(bytes.len() as u64);
+        header.set_mode(0o600);
+        size += bytes.len() as u64;
+        archive.append_data(&mut header, path, bytes)
+    };
+    for id in blobs {
+        if !present.contains(id.to_string().as_str()) {
+            append(format!("blobs/{id}"), repository.find_blob(id)?.content())?;
+        }
+    }
+    append(format!("trees/{tree}"), &listing)?;
+    let mut file = archive.into_inner()?.finish()?;
+    file.rewind()?;
+    Ok((file, size))
+}
+
+fn list(repository: &Repository, root: Oid) -> Result<(Vec<u8>, BTreeSet<Oid>)> {
+    let (mut listing, mut blobs) = (Vec::new(), BTreeSet::new());
+    let (mut entries, mut size) = (0, 0);
+    let mut folders = vec![(Vec::new(), root)];
+    while let Some((folder, id)) = folders.pop() {
+        let tree = repository.find_tree(id).ok();
+        for entry in &tree.context("the branch windlass-sources lacks them")? {
+            let path = [&folder, entry.name_bytes()].concat();
+            if entry.kind() == Some(ObjectType::Tree) {
+                folders.push(([&path[..], b"/"].concat(), entry.id()));
+            } else {
+                write!(listing, "{:o} {} ", entry.filemode(), entry.id())?;
+                listing.extend(path.into_iter().chain([0]));
+                blobs.insert(entry.id());
+                size += super::tree::size_of(repository, entry.id())?;
+            }
+            entries += 1;
+            // Folders count here too.
+            ensure!(
+                entries <= 4 * MOST_FILES && size <= MOST_BYTES,
+                "they are too large"
+            );
+        }
+    }
+    Ok((listing, blobs))
+}

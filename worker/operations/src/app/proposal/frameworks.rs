@@ -1,0 +1,223 @@
+//! Applies frameworks.yaml to an application's files.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde::Deserialize;
+use windlass_model::yaml;
+
+use crate::app::folder::{listed, read_text};
+use crate::app::words::{find, find_all, is_match};
+
+const NOT_PRODUCTION: &str = r"(^|/)(docs|examples?|node_modules|tests?|vendor|\.?venv)/|[/_](dev|development|local|tests?|testing)\.\w+$";
+/// `os.environ["NAME"]` and `ENV.fetch('NAME'`, or `process.env.NAME`.
+const READ: &str = r#"(?:[(\[]\s*["']|\benv\.)([A-Z][A-Z0-9_]{2,})\b"#;
+const REQUIRED: &str = r#"^\w.*(?:environ\[|= env\()["'](\w+)["'][\])]|fetch_env!\("(\w+)"|get_env\("(\w+)"\) \|\|\s+raise|ENV\.fetch\(["'](\w+)["']\)\s*(?:$|%>)"#;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Framework {
+    name: String,
+    marker: String,
+    #[serde(default)]
+    like: Vec<String>,
+    dockerfile: String,
+    #[serde(default)]
+    settings: String,
+    /// Variables that the framework itself reads.
+    #[serde(default)]
+    reads: Vec<String>,
+    rules: Vec<(Topic, String, String, String)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Topic {
+    Port,
+    Health,
+    /// The name of an engine or driver.
+    Database,
+    /// Of `DATABASE_URL`.
+    Scheme,
+    /// It is passed in `NAME_DATABASE_URL`.
+    FurtherDatabase,
+    /// A command. `{root}` leads from the working directory to the application.
+    Migration,
+    /// The same, if the image has all sources.
+    SourceMigration,
+    /// The folder of the database file.
+    Sqlite,
+    /// An assignment that puts that file into `{folder}`.
+    SqliteVariable,
+    /// A folder. `{package}` is the top folder of the file that tells of it.
+    Uploads,
+    /// A variable that gets a random value.
+    Key,
+    /// Assignments. `{url}` is the site's.
+    Variable,
+    /// A variable without a default.
+    Required,
+    /// The rest of a sentence about the file.
+    Warning,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct CodeFact {
+    pub(super) topic: Topic,
+    pub(super) value: String,
+    pub(super) file: String,
+}
+
+/// What an application's files tell.
+#[derive(Default)]
+pub(super) struct CodeFacts {
+    /// The framework's name, and the file that shows it.
+    pub(super) framework: Option<(String, String)>,
+    /// The application's folder among the files: empty, or with a slash at its end.
+    pub(super) root: String,
+    /// Each variable that it reads, with the file that does.
+    pub(super) reads: BTreeMap<String, String>,
+    /// The text of those files.
+    pub(super) settings: String,
+    facts: Vec<CodeFact>,
+}
+
+fn frameworks() -> Vec<Framework> {
+    yaml::from_str(include_str!("frameworks.yaml")).unwrap_or_default()
+}
+
+/// The framework, its folder and its marker. A front end's package.json may lie above the application.
+fn detect<'f>(all: &'f [Framework], files: &[String]) -> Option<(&'f Framework, String, String)> {
+    all.iter().find_map(|framework| {
+        let pattern = format!(
+            "^((?:(?:app|api|backend|project|server|src|web)/)?)(?:{})$",
+            framework.marker
+        );
+        let found = files
+            .iter()
+            .filter_map(|file| Some((find(&pattern, file)?, file)));
+        let (root, file) = found
+            .filter(|(root, _)| !is_match(NOT_PRODUCTION, root))
+            .min()?;
+        Some((framework, root, file.clone()))
+    })
+}
+
+pub(in crate::app) fn is_project(dir: &Path) -> bool {
+    detect(&frameworks(), &listed(dir).unwrap_or_default()).is_some()
+}
+
+pub(in crate::app) fn dockerfile_advice(dir: &Path) -> String {
+    match detect(&frameworks(), &listed(dir).unwrap_or_default()) {
+        Some((framework, ..)) => format!("Add a Dockerfile: {}", framework.dockerfile),
+        None => "Add one, or name it with --file".to_owned(),
+    }
+}
+
+/// A file's text without its comment lines.
+pub(super) fn code(path: &Path) -> String {
+    let text = read_text(path).unwrap_or_default();
+    let is_comment = |line: &str| line.starts_with('#') || line.starts_with("//");
+    text.split_inclusive('\n')
+        .filter(|line| !is_comment(line.trim_start()))
+        .collect()
+}
+
+impl CodeFacts {
+    pub(super) fn of(files: &[String], read: &dyn Fn(&str) -> String) -> Self {
+        let (all, mut known) = (frameworks(), Self::default());
+        let mut names = vec!["any".to_owned()];
+        if let Some((framework, root, marker)) = detect(&all, files) {
+            names = [std::slice::from_ref(&framework.name), &framework.like].concat();
+            known.reads.extend(
+                framework
+                    .reads
+                    .iter()
+                    .map(|name| (name.clone(), marker.clone())),
+            );
+            known.framework = (framework.name != "any").then(|| (framework.name.clone(), marker));
+            known.root = root;
+        }
+        for framework in all
+            .iter()
+            .filter(|framework| names.contains(&framework.name))
+        {
+            known.apply(framework, files, read);
+        }
+        known
+    }
+
+    fn apply(&mut self, framework: &Framework, files: &[String], read: &dyn Fn(&str) -> String) {
+        let root = self.root.clone();
+        let whole = |pattern: &str| format!("^(?:{pattern})$");
+        let matching =
+            |pattern: &str| {
+                let (pattern, inner) = (
+                    whole(pattern),
+                    files
+                        .iter()
+                        .filter_map(|file| Some((file.strip_prefix(&root)?, file))),
+                );
+                Vec::from_iter(inner.filter(|(path, _)| {
+                    is_match(&pattern, path) && !is_match(NOT_PRODUCTION, path)
+                }))
+            };
+        for (_, file) in matching(&framework.settings) {
+            let text = read(file);
+            for name in find_all(READ, &text, "$1") {
+                self.reads.entry(name).or_insert_with(|| file.clone());
+            }
+            self.add(Topic::Required, find_all(REQUIRED, &text, "$1$2$3$4"), file);
+            self.settings += &text;
+        }
+        for (topic, paths, text, value) in &framework.rules {
+            for (path, file) in matching(paths) {
+                let value = value.replace("{package}", path.split('/').next().unwrap_or_default());
+                let values = match text.strip_prefix('!') {
+                    Some(absent) => {
+                        Vec::from_iter((!is_match(absent, &read(file))).then_some(value))
+                    }
+                    None if text.is_empty() => find_all(&whole(paths), path, &value),
+                    None => find_all(text, &read(file), &value),
+                };
+                self.add(*topic, values, file);
+            }
+        }
+    }
+
+    fn add(&mut self, topic: Topic, values: Vec<String>, file: &str) {
+        for value in values {
+            if self.all(topic).all(|fact| fact.value != value) {
+                self.facts.push(CodeFact {
+                    topic,
+                    value,
+                    file: file.to_owned(),
+                });
+            }
+        }
+    }
+
+    pub(super) fn all(&self, topic: Topic) -> impl Iterator<Item = &CodeFact> {
+        self.facts.iter().filter(move |fact| fact.topic == topic)
+    }
+
+    pub(super) fn first(&self, topic: Topic) -> Option<&CodeFact> {
+        self.all(topic).next()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_pattern_compiles_and_needs_some_text() {
+        let all: Vec<Framework> = yaml::from_str(include_str!("frameworks.yaml")).unwrap();
+        for (_, paths, text, _) in all.iter().flat_map(|framework| &framework.rules) {
+            assert!(
+                !is_match(paths, "") && is_match(text, "") == text.is_empty(),
+                "{text}"
+            );
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! Finds the request that shows whether the application is healthy.
+
+use super::frameworks::Topic;
+use super::service_view::ServiceView;
+use super::{Project, Proposal};
+use crate::app::words::find_all;
+
+/// A first page often leads to a login, and `curl -f` accepts a redirect too.
+const OF_GUESSED_PATH: &[u16] = &[200, 204, 301, 302, 303, 307, 308, 401];
+const LOCAL_URL: &str = r#"(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\])(?::(\d+)|:\$[^/\s]+)?(/[\w./-]*)(?:[\s"'|;?]|$)"#;
+
+pub(super) fn propose(project: &Project, application: &ServiceView, proposal: &mut Proposal) {
+    if proposal.args.health.is_some() || !proposal.args.guesses {
+        let source = if proposal.args.health.is_some() {
+            "--health"
+        } else {
+            "the default"
+        };
+        let path = proposal.args.health.as_deref().unwrap_or("/");
+        return proposal.row("health check", format!("{path} answers 200"), source);
+    }
+    let (site, port) = &proposal.site;
+    let is_direct = *site == application.name;
+    // A proxy in front passes the path on, but a separate front end does not.
+    let is_reached = is_direct
+        || project
+            .compose
+            .service(site)
+            .is_ok_and(|keys| keys.get("depends_on").is_some())
+            && *port == 80;
+    let (check, source) = match application.line(project, "healthcheck") {
+        Some(line) => (line, &project.shown),
+        None => (
+            application.stage.healthcheck.clone(),
+            &application.dockerfile,
+        ),
+    };
+    let own = find_all(LOCAL_URL, &application.with_scripts(check), "$1 $2")
+        .into_iter()
+        .find_map(|found| {
+            let (checked, path) = found.split_once(' ')?;
+            (!is_direct || checked.is_empty() || checked == port.to_string())
+                .then(|| (path.to_owned(), source.as_str()))
+        });
+    let usual = application
+        .code
+        .first(Topic::Health)
+        .map(|fact| (fact.value.clone(), fact.file.as_str()));
+    let (path, source) = own
+        .or(usual)
+        .filter(|_| is_reached)
+        .unwrap_or_else(|| ("/".to_owned(), "the default"));
+    proposal.row(
+        "health check",
+        format!("{path} answers, or redirects"),
+        source,
+    );
+    proposal.args.health = Some(path);
+    proposal.healthy_statuses = OF_GUESSED_PATH;
+}

@@ -1,0 +1,306 @@
+//! An application's Compose file and env files, in memory. A Dockerfile or an image stands in as one service.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use windlass_model::model::compose_syntax::expanded;
+use windlass_model::yaml::Written;
+
+use super::Proposal;
+use super::missing::MissingAnswer;
+use crate::app::compose_file::{ComposeFile, EnvironmentEntry, items, literal, short_or};
+use crate::app::env_file::EnvFile;
+use crate::app::folder::is_tracked;
+use crate::app::names::{file_name, folder_of, normalized};
+use crate::app::paths::{self};
+use crate::app::source::{AppRecipe, AppSource};
+use crate::app::words::{find, has_word};
+use crate::setup::yaml_edit::scalar;
+
+const SAMPLES: [&str; 5] = ["example", "sample", "template", "dist", "default"];
+const DEVELOPMENT_PROFILES: &str = "assets debug dev development test tools";
+/// Stands for a value that an option gives, or that cannot be worked out.
+const UNKNOWN: &str = "?";
+
+pub(in crate::app) struct Project {
+    pub(in crate::app) compose: ComposeFile,
+    /// By their paths from `dir`. `.env` is always among them.
+    pub(in crate::app) env_files: BTreeMap<PathBuf, ProjectEnv>,
+    pub(super) dir: PathBuf,
+    /// The Compose file, Dockerfile or image, for the table.
+    pub(super) shown: String,
+    pub(super) is_compose: bool,
+    pub(super) is_tracked: bool,
+    /// The services that are databases, caches or queues, with their images.
+    pub(super) backends: BTreeMap<String, String>,
+    /// The variables of the options.
+    pub(super) given: BTreeMap<String, String>,
+}
+
+#[derive(Default)]
+pub(in crate::app) struct ProjectEnv {
+    pub(in crate::app) file: EnvFile,
+    pub(in crate::app) is_sample: bool,
+    pub(super) is_tracked: bool,
+    pub(super) shown: String,
+}
+
+/// `.env.example` or `example.env` for `.env`.
+pub(super) fn sample_of(path: &Path) -> Option<PathBuf> {
+    let name = file_name(path);
+    let bare = name.trim_start_matches('.');
+    let names = SAMPLES.iter().flat_map(|word| {
+        [
+            format!("{name}.production.{word}"),
+            format!("{name}.{word}"),
+            format!("{name}-{word}"),
+            format!("{bare}.{word}"),
+            format!(".{word}.{bare}"),
+            format!("{word}.{bare}"),
+        ]
+    });
+    names
+        .map(|name| path.with_file_name(name))
+        .find(|sample| sample.is_file())
+}
+
+impl Project {
+    pub(super) fn open(source: &AppSource, proposal: &mut Proposal) -> Result<Self> {
+        let single = |origin: String| {
+            let name = scalar(proposal.args.service.as_deref().unwrap_or("web"));
+            ComposeFile::parse(
+                "the options",
+                format!("services: {{ {name}: {{ {origin} }} }}\n"),
+            )
+        };
+        let (compose, dir, shown) = match &source.recipe {
+            AppRecipe::Compose(file) => {
+                source.refuse_outside(file)?;
+                (paths::open(file)?.0, folder_of(file), source.shown(file))
+            }
+            AppRecipe::Dockerfile { context, file } => {
+                source.refuse_outside(context)?;
+                let build = format!(
+                    "build: {{ context: ., dockerfile: {} }}",
+                    scalar(&literal(file))
+                );
+                (
+                    single(build)?,
+                    context.as_path(),
+                    source.shown(&context.join(file)),
+                )
+            }
+            AppRecipe::Image(image) => (
+                single(format!("image: {}", scalar(image)))?,
+                Path::new(""),
+                image.clone(),
+            ),
+        };
+        let mut project = Self {
+            is_compose: matches!(source.recipe, AppRecipe::Compose(_)),
+            is_tracked: matches!(&source.recipe, AppRecipe::Compose(file) if is_tracked(file)),
+            backends: BTreeMap::new(),
+            given: given(proposal)?,
+            env_files: BTreeMap::from([(".env".into(), ProjectEnv::default())]),
+            dir: dir.to_owned(),
+            compose,
+            shown,
+        };
+        // A file that was written for Windlass means what it says.
+        proposal.args.guesses &= ["x-database", "x-secrets", "x-node"]
+            .iter()
+            .all(|key| project.compose.tree.get(key).is_none());
+        if project.is_compose {
+            project.read_env_files(source, proposal)?;
+        }
+        Ok(project)
+    }
+
+    fn read_env_files(&mut self, source: &AppSource, proposal: &mut Proposal) -> Result<()> {
+        let dotenv = Path::new(".env");
+        self.read_env_file(dotenv, false, source, proposal)?;
+        let services = self.compose.services();
+        let lacks_values = services.is_empty()
+            || super::variables::unset(self, proposal)
+                .values()
+                .any(Option::is_none);
+        if lacks_values {
+            self.read_env_file(dotenv, true, source, proposal)?;
+        }
+        for (_, service) in self.compose.services() {
+            for (path, is_required) in self.env_files_of(&service) {
+                if !self.read_env_file(&path, is_required, source, proposal)? && is_required {
+                    if self.given.is_empty() {
+                        proposal
+                            .missing
+                            .push(MissingAnswer::EnvFile(self.dir.join(&path)));
+                    }
+                    self.env_files
+                        .entry(path)
+                        .or_default()
+                        .shown
+                        .clone_from(&self.shown);
+                }
+            }
+        }
+        if self.compose.services().is_empty() {
+            let all = self.compose.section("services");
+            let profiles = all
+                .iter()
+                .flat_map(|(_, keys)| items(keys, "profiles"))
+                .filter_map(|it| it.text());
+            let mut profiles = Vec::from_iter(profiles.map(str::to_owned));
+            profiles.sort();
+            profiles.dedup();
+            let advised = for_production(&profiles.join(","));
+            proposal
+                .missing
+                .push(MissingAnswer::Profiles(profiles, advised));
+        }
+        Ok(())
+    }
+
+    /// Returns whether it or its sample is there.
+    fn read_env_file(
+        &mut self,
+        within: &Path,
+        takes_sample: bool,
+        source: &AppSource,
+        proposal: &mut Proposal,
+    ) -> Result<bool> {
+        let is_read = self
+            .env_files
+            .get(within)
+            .is_some_and(|env| !env.shown.is_empty());
+        let path = self.dir.join(within);
+        let sample = || sample_of(&path).filter(|_| takes_sample && proposal.args.guesses);
+        let found = Some(path.clone())
+            .filter(|path| path.is_file())
+            .or_else(sample);
+        if let Some(found) = found.as_ref().filter(|_| !is_read) {
+            source.refuse_outside(found)?;
+            let is_tracked = is_tracked(found);
+            let is_sample =
+                *found != path || is_tracked && has_word("example sample", file_name(found));
+            let mut env = ProjectEnv {
+                file: paths::read_env(found)?,
+                is_sample,
+                is_tracked,
+                shown: source.shown(found),
+            };
+            if *found != path {
+                proposal.row(&within.to_string_lossy(), "the sample's values", &env.shown);
+                self.prefer_defaults(&mut env.file);
+            }
+            self.env_files.insert(within.to_owned(), env);
+        }
+        self.update_variables();
+        Ok(is_read || found.is_some())
+    }
+
+    /// A sample is for development, where it differs from the Compose file's defaults.
+    fn prefer_defaults(&self, sample: &mut EnvFile) {
+        for (name, value) in sample.values() {
+            if name == "COMPOSE_PROFILES" {
+                sample.set(&name, &for_production(&value));
+            } else if let Some(default) =
+                default_of(&name, &self.compose.text).filter(|default| !default.is_empty())
+            {
+                sample.set(&name, &default);
+            }
+        }
+    }
+
+    pub(super) fn dotenv(&mut self) -> &mut EnvFile {
+        &mut self.env_files.entry(".env".into()).or_default().file
+    }
+
+    pub(super) fn update_variables(&mut self) {
+        let dotenv = self.dotenv();
+        let names = dotenv
+            .assignments()
+            .map(|(name, _)| (name.clone(), UNKNOWN.to_owned()));
+        let values = Vec::from_iter(names.chain(dotenv.values()));
+        self.compose.variables.extend(values);
+        self.compose.variables.extend(self.given.clone());
+    }
+
+    /// Each with whether it is required.
+    pub(super) fn env_files_of(&self, service: &Written) -> Vec<(PathBuf, bool)> {
+        let files = items(service, "env_file").iter().filter_map(|item| {
+            let path = self
+                .compose
+                .value(short_or(item, "path")?)
+                .filter(|path| !path.starts_with(['/', '~']))?;
+            Some((
+                normalized(Path::new(&path)),
+                self.compose
+                    .field(item, "required")
+                    .is_none_or(|it| it != "false"),
+            ))
+        });
+        files.collect()
+    }
+
+    /// The variables that a service gets from these files.
+    pub(super) fn environment(&self, service: &Written) -> BTreeMap<String, String> {
+        let value = |text: &str| {
+            expanded(text, &self.compose.variables).unwrap_or_else(|| UNKNOWN.to_owned())
+        };
+        let mut all = BTreeMap::new();
+        for (path, _) in self.env_files_of(service) {
+            let assignments = self
+                .env_files
+                .get(&path)
+                .into_iter()
+                .flat_map(|env| env.file.assignments());
+            all.extend(assignments.map(|(name, text)| (name.clone(), value(text))));
+        }
+        for entry in EnvironmentEntry::all(service) {
+            let text = entry
+                .value
+                .map(value)
+                .or_else(|| self.compose.variables.get(entry.name).cloned());
+            all.extend(text.map(|text| (entry.name.to_owned(), text)));
+        }
+        all
+    }
+}
+
+/// The literal default in `${NAME:-default}`.
+pub(super) fn default_of(name: &str, text: &str) -> Option<String> {
+    let (_, rest) = text
+        .split_once(&format!("${{{name}:-"))
+        .or_else(|| text.split_once(&format!("${{{name}-")))?;
+    find(r"\A([^${}\n]*)\}", rest)
+}
+
+fn for_production(profiles: &str) -> String {
+    Vec::from_iter(
+        profiles
+            .split(',')
+            .filter(|name| !has_word(DEVELOPMENT_PROFILES, name)),
+    )
+    .join(",")
+}
+
+fn given(proposal: &Proposal) -> Result<BTreeMap<String, String>> {
+    let args = &proposal.args;
+    let file = args.env_file.as_deref().map(paths::read_env).transpose()?;
+    let mut given = file.unwrap_or_default().values();
+    let secrets = args
+        .secrets
+        .iter()
+        .map(|(name, _)| name)
+        .chain(args.generated.iter().map(|(name, _)| name));
+    let url = args.database.map(|_| "DATABASE_URL".to_owned());
+    given.extend(
+        secrets
+            .chain(&args.database_password)
+            .chain(&url)
+            .map(|name| (name.clone(), UNKNOWN.to_owned())),
+    );
+    given.extend(args.environment.iter().cloned());
+    Ok(given)
+}

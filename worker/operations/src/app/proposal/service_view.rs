@@ -1,0 +1,157 @@
+//! Reads one service of a project.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, bail};
+use windlass_model::model::compose_syntax::{ImageName, unportable};
+use windlass_model::yaml::Written;
+
+use super::frameworks::{CodeFacts, Topic, code};
+use super::missing::MissingAnswer;
+use super::{Project, Proposal};
+use crate::app::compose_file::{context, items, leaves, prefer};
+use crate::app::dockerfile::{self, BuildStage, tcp_port};
+use crate::app::folder::{listed, read_text};
+use crate::app::image::{is_backend, is_companion, is_proxy, is_tool};
+use crate::app::names::{file_name, normalized};
+use crate::app::paths::{self, PathUse};
+use crate::app::ports;
+use crate::app::source::AppSource;
+use crate::app::words::{find, has_word, is_match};
+
+/// A service, with what its Dockerfile and its sources tell.
+pub(super) struct ServiceView {
+    pub(super) name: String,
+    pub(super) keys: Written,
+    /// The image that it runs, or that its own descends from.
+    pub(super) base: String,
+    /// Equal for the services that run the same image.
+    pub(super) identity: String,
+    pub(super) is_built: bool,
+    /// The Dockerfile, and its name for messages.
+    pub(super) recipe: PathBuf,
+    pub(super) dockerfile: String,
+    pub(super) stage: BuildStage,
+    /// Its sources, and their files. For a pulled image, they are those beside the Compose file.
+    pub(super) dir: PathBuf,
+    pub(super) files: Vec<String>,
+    pub(super) code: CodeFacts,
+}
+
+impl ServiceView {
+    pub(super) fn read(
+        source: &AppSource,
+        project: &Project,
+        name: String,
+        keys: Written,
+    ) -> Result<Self> {
+        let compose = &project.compose;
+        let image = compose.field(&keys, "image").unwrap_or_default();
+        let mut others = compose.services().into_iter().map(|(_, other)| other);
+        let builder = others.find(|other| {
+            other.get("build").is_some() && compose.field(other, "image").as_ref() == Some(&image)
+        });
+        let builder = builder
+            .filter(|_| keys.get("build").is_none())
+            .unwrap_or_else(|| keys.clone());
+        let mut view = Self {
+            identity: image.clone(),
+            base: image,
+            is_built: false,
+            recipe: PathBuf::new(),
+            dockerfile: project.shown.clone(),
+            stage: BuildStage::default(),
+            dir: source.root.clone(),
+            files: Vec::new(),
+            code: CodeFacts::default(),
+            name,
+            keys,
+        };
+        if let Some(build) = builder.get("build") {
+            let dir = project.dir.join(
+                context(&builder)
+                    .and_then(|node| compose.value(node))
+                    .unwrap_or_default(),
+            );
+            let (file, target) = (
+                dir.join(compose.dockerfile(&builder)),
+                compose.field(build, "target"),
+            );
+            source.refuse_outside(&dir)?;
+            let text = compose
+                .field(build, "dockerfile_inline")
+                .or_else(|| read_text(&file).ok());
+            if text.is_some() || view.identity.is_empty() {
+                view.identity = format!(
+                    "{:?}",
+                    (normalized(&dir), normalized(&file), &target, &text)
+                );
+            }
+            if let Some(text) = text {
+                view.stage = dockerfile::read(&text, target.as_deref());
+                view.base.clone_from(&view.stage.base);
+                view.dockerfile = source.shown(&file);
+                view.recipe = file;
+                view.is_built = true;
+                view.dir = dir;
+            }
+        }
+        if view.is_built || project.is_compose && !is_companion(&view.base) && !view.is_tool() {
+            view.files = listed(&view.dir)?;
+        }
+        if !is_companion(&view.base) {
+            view.code = CodeFacts::of(&view.files, &|file| code(&view.dir.join(file)));
+        }
+        Ok(view)
+    }
+
+    pub(super) fn is_tool(&self) -> bool {
+        is_tool(&self.base) || is_tool(&self.name)
+    }
+
+    /// The words of a key such as `command`.
+    pub(super) fn line(&self, project: &Project, key: &str) -> Option<String> {
+        let words = leaves(self.keys.get(key)?, &[]).into_iter();
+        let words = words.filter_map(|word| {
+            project
+                .compose
+                .value(word)
+                .or_else(|| word.text().map(str::to_owned))
+        });
+        Some(Vec::from_iter(words).join(" "))
+    }
+
+    pub(super) fn command(&self, project: &Project) -> String {
+        self.with_scripts(
+            self.line(project, "command")
+                .unwrap_or_else(|| self.stage.command.clone()),
+        )
+    }
+
+    pub(super) fn entrypoint(&self, project: &Project) -> String {
+        self.with_scripts(
+            self.line(project, "entrypoint")
+                .unwrap_or_else(|| self.stage.entrypoint.clone()),
+        )
+    }
+
+    /// A command, followed by the scripts and settings that it names.
+    pub(super) fn with_scripts(&self, mut line: String) -> String {
+        for word in line
+            .clone()
+            .split([' ', ';', '\'', '"'])
+            .filter(|word| word.contains(['/', '.']))
+        {
+            let mut named = Vec::from_iter(
+                self.files
+                    .iter()
+                    .filter(|file| file_name(Path::new(file)) == file_name(Path::new(word))),
+            );
+            prefer(&mut named, |file| self.stage.copied.contains(*file));
+            if let Some(file) = named.into_iter().min_by_key(|file| file.len()) {
+                line = format!("{line}\n{}", code(&self.dir.join(file)));
+            }
+        }
+        line
+    }
+}

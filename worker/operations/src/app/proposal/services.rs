@@ -1,0 +1,223 @@
+//! Finds the application among a project's services, and removes what the cluster does not need.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, bail};
+use windlass_model::model::compose_syntax::{ImageName, unportable};
+use windlass_model::yaml::Written;
+
+use super::frameworks::{CodeFacts, Topic, code};
+use super::missing::MissingAnswer;
+use super::service_view::ServiceView;
+use super::{Project, Proposal, site_port};
+use crate::app::compose_file::{context, items, leaves, prefer};
+use crate::app::dockerfile::{self, BuildStage, tcp_port};
+use crate::app::folder::{listed, read_text};
+use crate::app::image::is_background;
+use crate::app::image::{is_backend, is_companion, is_proxy, is_tool};
+use crate::app::paths::{self, PathUse};
+use crate::app::ports;
+use crate::app::source::AppSource;
+use crate::app::words::{find, has_word, is_match};
+
+/// Returns the application's main service.
+pub(super) fn choose(
+    source: &AppSource,
+    project: &mut Project,
+    proposal: &mut Proposal,
+) -> Result<ServiceView> {
+    let services = project.compose.services().into_iter();
+    let views = services.map(|(name, keys)| ServiceView::read(source, project, name, keys));
+    let mut views = views.collect::<Result<Vec<_>>>()?;
+    project.backends = views
+        .iter()
+        .filter(|view| is_backend(&view.base))
+        .map(|view| (view.name.clone(), view.base.clone()))
+        .collect();
+    let mut routes = String::new();
+    if proposal.args.guesses {
+        routes = remove_proxy(project, &mut views, proposal)?;
+        for view in views
+            .iter()
+            .filter(|view| is_backend(&view.base) && !items(&view.keys, "ports").is_empty())
+        {
+            project.compose.set_alone(&view.name, "ports", "[]")?;
+            proposal.row(
+                &view.name,
+                "not published: a database or cache",
+                &project.shown,
+            );
+        }
+    }
+    site_port::choose(project, &views, &routes, proposal)?;
+    remove_alternatives(project, &mut views, proposal)?;
+    for view in views.iter().filter(|view| view.is_built) {
+        check_build(view, proposal)?;
+    }
+    let mut ranked = Vec::from_iter(&views);
+    if let Some(name) = &proposal.args.service {
+        ranked.retain(|view| view.name == *name);
+    }
+    prefer(&mut ranked, |view| {
+        !is_companion(&view.base) && !view.is_tool()
+    });
+    prefer(&mut ranked, |view| view.is_built);
+    prefer(&mut ranked, |view| view.name == proposal.site.0);
+    prefer(&mut ranked, |view| !is_background(&view.name));
+    let main = ranked.first().with_context(|| {
+        format!(
+            "{} has no service {}",
+            project.compose.path,
+            proposal.args.service.as_deref().unwrap_or_default()
+        )
+    })?;
+    let (name, identity) = (main.name.clone(), main.identity.clone());
+    views.retain(|view| view.identity == identity);
+    views.sort_by_key(|view| view.name != name);
+    proposal.application = views.iter().map(|view| view.name.clone()).collect();
+    let main = views.swap_remove(0);
+    proposal.arguments = main.is_built.then(|| main.stage.arguments.clone());
+    let origin = if main.is_built {
+        "built".to_owned()
+    } else {
+        format!("pulls {}", ImageName::parse(&main.base).base)
+    };
+    let services = format!("{} ({origin})", proposal.application.join(", "));
+    proposal.rows.insert(
+        0,
+        ["application".to_owned(), services, project.shown.clone()],
+    );
+    if let Some((framework, marker)) = main.code.framework.clone() {
+        proposal
+            .rows
+            .insert(1, ["framework".to_owned(), framework, marker]);
+    }
+    Ok(main)
+}
+
+fn check_build(view: &ServiceView, proposal: &mut Proposal) -> Result<()> {
+    // An empty folder may be a submodule, which is reported when the sources are read.
+    let is_empty = |path: &str| {
+        Path::new(path).ancestors().any(|dir| {
+            view.dir
+                .join(dir)
+                .read_dir()
+                .is_ok_and(|mut files| files.next().is_none())
+        })
+    };
+    if let Some(path) = view
+        .stage
+        .lacks(&view.files)
+        .filter(|path| proposal.args.guesses && !is_empty(path))
+    {
+        let why = match view.dir.join(path).exists() {
+            true => "Git ignores: commit it, or make it in the Dockerfile",
+            false => "its build context lacks: add it, or correct the context",
+        };
+        bail!("{} copies {path}, which {why}", view.dockerfile);
+    }
+    let text = read_text(&view.recipe).unwrap_or_default();
+    let mut findings = unportable(&view.dockerfile, &text);
+    findings.retain(|finding| !proposal.findings.contains(finding));
+    proposal.findings.extend(findings);
+    Ok(())
+}
+
+/// Removes a proxy that would do the edge's work, and returns its configuration.
+fn remove_proxy(
+    project: &mut Project,
+    views: &mut Vec<ServiceView>,
+    proposal: &mut Proposal,
+) -> Result<String> {
+    let published = ports::entries(&project.compose);
+    let has_https = |name: &str| {
+        published.iter().any(|entry| {
+            entry.service == name && (entry.target == 443 || entry.host() == Some(443))
+        })
+    };
+    let is_named = |name: &String| proposal.args.service.as_ref() == Some(name);
+    let Some(proxy) = views
+        .iter()
+        .find(|view| is_proxy(&view.base) && has_https(&view.name) && !is_named(&view.name))
+    else {
+        return Ok(String::new());
+    };
+    let used = paths::used(&project.compose, &project.dir).into_iter();
+    let mounted = used
+        .filter(|path| path.user == proxy.name && path.usage == PathUse::Mounted)
+        .map(|path| path.from);
+    let mut routes = proxy.line(project, "command").unwrap_or_default();
+    for path in mounted.chain(
+        proxy
+            .stage
+            .copied
+            .iter()
+            .filter(|path| !path.is_empty())
+            .map(|path| proxy.dir.join(path)),
+    ) {
+        routes += &code(&path);
+        routes.extend(
+            listed(&path)
+                .iter()
+                .flatten()
+                .take(100)
+                .map(|file| code(&path.join(file))),
+        );
+    }
+    let name = proxy.name.clone();
+    let is_unneeded =
+        |view: &ServiceView| view.name == name || has_word("certbot acme letsencrypt", &view.base);
+    if routes.contains("fastcgi")
+        || views
+            .iter()
+            .all(|view| is_unneeded(view) || is_backend(&view.base))
+    {
+        proposal.warn("The edge does HTTPS, so {} must serve plain HTTP: remove its certificates and its redirect.", [&name]);
+        return Ok(String::new());
+    }
+    if is_match(
+        r"\b(alias|file_server|try_files|basic_?auth|auth_basic|forward_auth)\b",
+        &routes,
+    ) {
+        proposal.warn("{} also served files or asked for a login, which nothing does now. To keep it, remove its HTTPS and its port 443.", [&name]);
+    }
+    for view in views.extract_if(.., |view| is_unneeded(view)) {
+        project.compose.remove_service(&view.name)?;
+        proposal.row(
+            &view.name,
+            "removed: the edge does its work",
+            &project.shown,
+        );
+    }
+    Ok(routes)
+}
+
+/// Compose cannot run two services that publish the same port, so only one of them is meant.
+fn remove_alternatives(
+    project: &mut Project,
+    views: &mut Vec<ServiceView>,
+    proposal: &mut Proposal,
+) -> Result<()> {
+    let (published, (site, port)) = (ports::entries(&project.compose), proposal.site.clone());
+    let host_of = |name: &str| {
+        published
+            .iter()
+            .find(|entry| entry.service == name && entry.target == port)?
+            .host()
+    };
+    let taken = host_of(&site).filter(|_| proposal.args.guesses);
+    for view in views.extract_if(.., |view| {
+        taken.is_some()
+            && view.name != site
+            && host_of(&view.name) == taken
+            && !is_background(&view.name)
+    }) {
+        project.compose.remove_service(&view.name)?;
+        proposal.row(
+            &view.name,
+            format!("removed: {site} has its port"),
+            &project.shown,
+        );
+    }
+    Ok(())
+}

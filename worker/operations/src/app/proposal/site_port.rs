@@ -1,0 +1,255 @@
+//! Finds the port that the site leads to.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, bail};
+use windlass_model::model::compose_syntax::{ImageName, unportable};
+use windlass_model::yaml::Written;
+
+use super::frameworks::{CodeFacts, Topic, code};
+use super::missing::MissingAnswer;
+use super::service_view::ServiceView;
+use super::{Project, Proposal};
+use crate::app::compose_file::{context, items, leaves, prefer};
+use crate::app::dockerfile::{self, BuildStage, tcp_port};
+use crate::app::folder::{listed, read_text};
+use crate::app::image::is_background;
+use crate::app::image::{is_backend, is_companion, is_proxy, is_tool};
+use crate::app::paths::{self, PathUse};
+use crate::app::ports;
+use crate::app::source::AppSource;
+use crate::app::words::{find, has_word, is_match};
+
+const NOT_HTTP: [u16; 16] = [
+    22, 25, 53, 143, 443, 465, 587, 993, 1025, 2222, 3306, 5432, 5672, 6379, 8443, 9229,
+];
+const LISTENS: &str =
+    r"(?:0\.0\.0\.0:|\[::\]:|http(?:-socket)? ?=? ?:|(?:-b|--bind)[ =]:|--port[ =])(\d{2,5})\b";
+/// Images whose published Compose files name no port.
+const IMAGE_PORTS: [(&str, u16); 4] = [
+    ("ghost", 2368),
+    ("plausible", 8000),
+    ("wordpress", 80),
+    ("apache", 80),
+];
+
+/// A port that could serve the site.
+struct Candidate<'v> {
+    service: &'v ServiceView,
+    port: u16,
+    source: String,
+    evidence: PortEvidence,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum PortEvidence {
+    Published,
+    Declared,
+    Guessed,
+}
+
+/// Where nothing declares a port: the port, and what tells of it.
+fn guessed_port(view: &ServiceView, project: &Project) -> Option<(u16, String)> {
+    let environment = project.environment(&view.keys);
+    let in_key = |key, pattern| find(pattern, &view.line(project, key)?);
+    let by_image = IMAGE_PORTS
+        .iter()
+        .find(|(word, _)| has_word(word, &view.base))
+        .map(|(_, port)| *port);
+    let by_image = by_image.or_else(|| {
+        (view.is_built && is_proxy(&view.base)).then_some(if view.base.contains("unprivileged") {
+            8080
+        } else {
+            80
+        })
+    });
+    let by_code = view.code.first(Topic::Port).filter(|_| view.is_built);
+    let guesses = [
+        (
+            in_key("healthcheck", r"localhost:(\d+)"),
+            project.shown.as_str(),
+        ),
+        (
+            find(
+                LISTENS,
+                &(view.command(project) + "\n" + &view.entrypoint(project)),
+            ),
+            "its command",
+        ),
+        (
+            project
+                .given
+                .get("PORT")
+                .or_else(|| environment.get("PORT"))
+                .cloned(),
+            "PORT",
+        ),
+        (view.stage.variables.get("PORT").cloned(), &view.dockerfile),
+        (by_image.map(|port| port.to_string()), &view.base),
+        (
+            by_code.map(|fact| fact.value.clone()),
+            by_code.map_or("", |fact| &fact.file),
+        ),
+    ];
+    guesses
+        .into_iter()
+        .find_map(|(port, source)| Some((port?.parse().ok()?, source.to_owned())))
+}
+
+/// The port to which the removed proxy, or one outside the project, led.
+fn routed_port(project: &Project, view: &ServiceView, routes: &str) -> Option<u16> {
+    let by_name = find(
+        &format!(r"[\s/]{}:(\d+)", regex::escape(&view.name)),
+        routes,
+    );
+    by_name
+        .or_else(|| find(r"server\.port=(\d+)", &view.line(project, "labels")?))?
+        .parse()
+        .ok()
+}
+
+fn candidates<'v>(project: &Project, views: &'v [ServiceView], routes: &str) -> Vec<Candidate<'v>> {
+    let (published, mut all) = (
+        ports::entries(&project.compose),
+        Vec::<Candidate<'v>>::new(),
+    );
+    for service in views.iter().filter(|view| !is_backend(&view.base)) {
+        let mut add = |port: u16, source: &str, evidence| {
+            let is_fastcgi =
+                port == 9000 && service.base.contains("fpm") && evidence != PortEvidence::Published;
+            if !is_fastcgi
+                && !all
+                    .iter()
+                    .any(|other| other.service.name == service.name && other.port == port)
+            {
+                all.push(Candidate {
+                    service,
+                    port,
+                    source: source.to_owned(),
+                    evidence,
+                });
+            }
+        };
+        for entry in published
+            .iter()
+            .filter(|entry| entry.is_tcp && entry.service == service.name)
+        {
+            add(entry.target, &project.shown, PortEvidence::Published);
+        }
+        if let Some(port) = routed_port(project, service, routes) {
+            add(port, "the proxy's settings", PortEvidence::Declared);
+        }
+        for port in items(&service.keys, "expose")
+            .iter()
+            .filter_map(|node| tcp_port(&project.compose.value(node)?))
+        {
+            add(port, &project.shown, PortEvidence::Declared);
+        }
+        for port in &service.stage.tcp_ports {
+            add(*port, &service.dockerfile, PortEvidence::Declared);
+        }
+        if let Some((port, source)) = guessed_port(service, project) {
+            add(port, &source, PortEvidence::Guessed);
+        }
+    }
+    all
+}
+
+pub(super) fn choose(
+    project: &Project,
+    views: &[ServiceView],
+    routes: &str,
+    proposal: &mut Proposal,
+) -> Result<()> {
+    let (named, wanted) = (proposal.args.service.clone(), proposal.args.port);
+    let is_named = |it: &Candidate<'_>| named.as_ref() == Some(&it.service.name);
+    let has_application = views
+        .iter()
+        .any(|view| !view.is_tool() && !is_companion(&view.base));
+    let mut found = candidates(project, views, routes);
+    found.retain(|it| {
+        wanted.map_or_else(
+            || {
+                !NOT_HTTP.contains(&it.port)
+                    && (is_named(it) || !(has_application && it.service.is_tool()))
+            },
+            |wanted| wanted == it.port,
+        )
+    });
+    if let Some(port) = wanted.filter(|_| found.is_empty()) {
+        if let Some(entry) = ports::entries(&project.compose)
+            .iter()
+            .find(|entry| entry.host() == Some(port))
+        {
+            bail!(
+                "--port is the container's port: give --port {}",
+                entry.target
+            );
+        }
+        found.extend(views.iter().map(|service| Candidate {
+            service,
+            port,
+            source: String::new(),
+            evidence: PortEvidence::Guessed,
+        }));
+        prefer(&mut found, is_named);
+        prefer(&mut found, |it| {
+            !is_companion(&it.service.base) && !it.service.is_tool()
+        });
+        prefer(&mut found, |it| it.service.is_built);
+    }
+    prefer(&mut found, |it| it.evidence == PortEvidence::Published);
+    prefer(&mut found, is_named);
+    prefer(&mut found, |it| it.evidence != PortEvidence::Guessed);
+    prefer(&mut found, |it| !is_background(&it.service.name));
+    if found
+        .iter()
+        .all(|it| it.evidence != PortEvidence::Published)
+    {
+        prefer(&mut found, |it| {
+            routed_port(project, it.service, routes) == Some(it.port)
+        });
+        prefer(&mut found, |it| {
+            ["web", "app", "server", "frontend", "django"].contains(&it.service.name.as_str())
+        });
+    }
+    if found
+        .windows(2)
+        .all(|pair| pair[0].service.name == pair[1].service.name)
+    {
+        prefer(&mut found, |it| it.port == 80);
+    }
+    found.sort_by_key(|it| it.port != 80);
+    if found.len() != 1 {
+        proposal.missing.push(MissingAnswer::Site(
+            found
+                .iter()
+                .map(|it| (it.service.name.clone(), it.port))
+                .collect(),
+        ));
+    }
+    if let Some(Candidate {
+        service,
+        port,
+        source,
+        ..
+    }) = found.first()
+    {
+        proposal.site = (service.name.clone(), *port);
+        proposal.row(
+            "port",
+            format!("{port} of {}", service.name),
+            if wanted.is_some() { "--port" } else { source },
+        );
+        for view in views
+            .iter()
+            .filter(|view| view.name != service.name && !view.is_tool())
+        {
+            if let Some(port) = routed_port(project, view, routes) {
+                let words = "A proxy also led to port {} of {}, which visitors cannot reach yet. Give it `ports`, and a site with its host or path.";
+                proposal.warn(words, [&port.to_string(), &view.name]);
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,447 @@
+//! Reviews the values in a project's files: replaces placeholders and local addresses, and finds
+//! the variables that lack a value.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Result;
+use windlass_model::model::compose_syntax::{expanded, is_password, variables_in};
+
+use super::frameworks::Topic;
+use super::missing::MissingAnswer;
+use super::project::default_of;
+use super::service_view::ServiceView;
+use super::values::{self, VariableRole};
+use super::{Project, Proposal};
+use crate::app::compose_file::{EnvironmentEntry, flow, leaves, literal};
+use crate::app::ports;
+use crate::app::words::{find, has_word, is_match};
+
+/// Who else can know a value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ValueOrigin {
+    Private,
+    Tracked,
+    /// A sample or a default.
+    Published,
+}
+
+pub(super) struct ValueReview<'a> {
+    application: &'a ServiceView,
+    pub(super) proposal: &'a mut Proposal,
+    /// The passwords that both a backend and a client get from variables, and that can so be replaced.
+    shared: BTreeSet<String>,
+    /// Those of them that are also the name of a user or database.
+    guessable: BTreeSet<String>,
+    /// The variables that backends use.
+    of_backends: BTreeSet<String>,
+    /// The application's ports on a developer's computer.
+    local_ports: Vec<u16>,
+    /// References to generated secrets. Values that were equal stay equal.
+    replaced: BTreeMap<(VariableRole, bool, String), String>,
+}
+
+/// The Compose file's variables without a value, each with its default.
+pub(super) fn unset(project: &Project, proposal: &Proposal) -> BTreeMap<String, Option<String>> {
+    let compose = &project.compose;
+    let mut unset = BTreeMap::new();
+    for (_, keys) in [
+        compose.services(),
+        compose.section("volumes"),
+        compose.section("networks"),
+    ]
+    .concat()
+    {
+        for text in leaves(&keys, &[])
+            .into_iter()
+            .filter_map(|leaf| leaf.text())
+        {
+            for name in variables_in(text) {
+                let value = compose.variables.get(name);
+                let is_set = value
+                    .is_some_and(|value| !value.is_empty() || !text.contains(&format!("{name}:")));
+                if is_set
+                    || name == "COMPOSE_PROJECT_NAME"
+                    || proposal
+                        .secrets
+                        .existing
+                        .contains(&name.to_ascii_lowercase())
+                {
+                    continue;
+                }
+                let others = variables_in(text).filter(|other| *other != name);
+                if expanded(
+                    text,
+                    &others
+                        .map(|other| (other.to_owned(), "x".to_owned()))
+                        .collect(),
+                )
+                .is_some()
+                {
+                    unset
+                        .entry(name.to_owned())
+                        .or_insert_with(|| Some(default_of(name, text).unwrap_or_default()));
+                // What follows a `$` in a password is no name, and must not be shown.
+                } else if text.contains(&format!("${{{name}"))
+                    || !name.contains(char::is_lowercase)
+                        && (name.contains('_') || text.len() == name.len() + 1)
+                {
+                    unset.insert(name.to_owned(), None);
+                }
+            }
+        }
+    }
+    unset
+}
+
+pub(super) fn complete(
+    project: &mut Project,
+    application: &ServiceView,
+    proposal: &mut Proposal,
+) -> Result<()> {
+    if !proposal.args.guesses {
+        return Ok(());
+    }
+    let mut review = ValueReview::new(project, application, proposal);
+    let origin = |is_tracked| {
+        if is_tracked {
+            ValueOrigin::Tracked
+        } else {
+            ValueOrigin::Private
+        }
+    };
+    let is_open = |name: &str, value: &str| {
+        !project.given.contains_key(name) && variables_in(value).next().is_none()
+    };
+    for env in project.env_files.values_mut() {
+        let origin = if env.is_sample {
+            ValueOrigin::Published
+        } else {
+            origin(env.is_tracked)
+        };
+        for entry in &mut env.file.entries {
+            if let Some((name, value)) = entry
+                .assignment
+                .clone()
+                .filter(|(name, value)| is_open(name, value))
+                && let Some(new) = review.better(&name, &value, origin, &env.shown)
+            {
+                entry.set(&name, &new);
+            }
+        }
+    }
+    let mut changes = Vec::new();
+    for (_, service) in project.compose.services() {
+        changes.extend(EnvironmentEntry::all(&service).iter().filter_map(|entry| {
+            let value = entry.value.filter(|value| is_open(entry.name, value))?;
+            entry.changed_to(&review.better(
+                entry.name,
+                value,
+                origin(project.is_tracked),
+                &project.shown,
+            )?)
+        }));
+    }
+    project.compose.replace(changes)?;
+    project.update_variables();
+    for (name, default) in unset(project, review.proposal) {
+        let is_required = [":?", "?"]
+            .iter()
+            .any(|sign| project.compose.text.contains(&format!("${{{name}{sign}")));
+        let role = review.role(&name);
+        let value = match &default {
+            None if matches!(role, VariableRole::Login | VariableRole::OtherKey) => {
+                Some(review.generate(&name, "", &project.shown))
+            }
+            Some(empty) if empty.is_empty() && role == VariableRole::Password => None,
+            _ => review.better(
+                &name,
+                default.as_deref().unwrap_or_default(),
+                ValueOrigin::Published,
+                &project.shown,
+            ),
+        };
+        let is_database_name = default.is_none()
+            && review.of_backends.contains(&name)
+            && has_word(
+                "DB DATABASE NAME USER USERNAME",
+                name.rsplit('_').next().unwrap_or_default(),
+            );
+        match value
+            .or_else(|| is_database_name.then(|| review.proposal.secrets.stack.replace('-', "_")))
+        {
+            Some(value) => project.dotenv().set(&name, &value),
+            None if default.is_none() => review
+                .proposal
+                .missing
+                .push(MissingAnswer::Variable { name, is_required }),
+            None => {}
+        }
+    }
+    project.update_variables();
+    Ok(())
+}
+
+impl<'a> ValueReview<'a> {
+    pub(super) fn new(
+        project: &Project,
+        application: &'a ServiceView,
+        proposal: &'a mut Proposal,
+    ) -> Self {
+        let [
+            mut of_servers,
+            mut of_clients,
+            mut names,
+            mut of_backends,
+            mut fixed,
+        ] = [const { BTreeSet::new() }; 5];
+        let mut commands = String::new();
+        for (service, keys) in project.compose.services() {
+            let is_backend = project.backends.contains_key(&service);
+            let passwords = if is_backend {
+                &mut of_servers
+            } else {
+                &mut of_clients
+            };
+            for (name, value) in project.environment(&keys) {
+                if !is_password(&name, &value) {
+                    names.insert(value);
+                } else if project.given.contains_key(&name) {
+                    fixed.insert(values::url_password(&value).unwrap_or(value));
+                } else {
+                    passwords.insert(values::url_password(&value).unwrap_or(value));
+                }
+            }
+            commands.extend(
+                ["command", "entrypoint", "healthcheck"]
+                    .iter()
+                    .filter_map(|key| keys.get(key))
+                    .map(flow),
+            );
+            of_backends.extend(
+                variables_in(&flow(&keys))
+                    .filter(|_| is_backend)
+                    .map(str::to_owned),
+            );
+        }
+        let mut shared = &(&of_servers & &of_clients) - &fixed;
+        shared.retain(|password| {
+            !is_match(
+                &format!(
+                    r#"(-p|-a|(?i:pass\w*)|:)[=", ]*{}\b"#,
+                    regex::escape(password)
+                ),
+                &commands,
+            )
+        });
+        let entries = ports::entries(&project.compose)
+            .into_iter()
+            .filter(|entry| entry.service == proposal.site.0);
+        let local_ports = entries
+            .filter(|entry| entry.target == proposal.site.1)
+            .filter_map(|entry| entry.host())
+            .chain([proposal.site.1])
+            .collect();
+        Self {
+            application,
+            proposal,
+            guessable: &of_servers & &names,
+            shared,
+            of_backends,
+            local_ports,
+            replaced: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn role(&self, name: &str) -> VariableRole {
+        match self
+            .application
+            .code
+            .all(Topic::Key)
+            .any(|fact| fact.value == name)
+        {
+            true => VariableRole::OwnKey,
+            false => values::role(name, &self.proposal.secrets.stack),
+        }
+    }
+
+    /// What should stand in the place of this value, in Compose's syntax.
+    pub(super) fn better(
+        &mut self,
+        name: &str,
+        value: &str,
+        origin: ValueOrigin,
+        file: &str,
+    ) -> Option<String> {
+        if let Some(password) = values::url_password(value) {
+            let new = self.better_password(name, &password, origin, file)?;
+            return Some(value.replacen(&format!(":{password}@"), &format!(":{new}@"), 1));
+        }
+        let is_set = is_password("PASSWORD", value) && value != "null";
+        let is_weak = is_set && (origin == ValueOrigin::Published || values::is_placeholder(value));
+        match self.role(name) {
+            VariableRole::OwnKey if value.is_empty() => {
+                return Some(self.generate(name, value, file));
+            }
+            VariableRole::OwnKey | VariableRole::OtherKey | VariableRole::Login if is_weak => {
+                return Some(self.generate(name, value, file));
+            }
+            VariableRole::Password
+                if value.is_empty()
+                    && origin == ValueOrigin::Published
+                    && self.of_backends.contains(name) =>
+            {
+                return Some(self.generate(name, value, file));
+            }
+            VariableRole::Password if is_set => {
+                return self.better_password(name, value, origin, file);
+            }
+            VariableRole::ForeignSecret if is_weak => self.proposal.warn(
+                "{} in {} is a placeholder. If you use it, give `--secret {}`.",
+                [name, file, name],
+            ),
+            VariableRole::OwnKey | VariableRole::Login
+                if is_set && origin == ValueOrigin::Tracked =>
+            {
+                self.proposal.warn("Whoever can read the application's repository knows {} from {}. For a new value, give `--generate {}`.", [name, file, name]);
+            }
+            _ => {}
+        }
+        let new = self.better_setting(name, value, origin, file)?;
+        self.proposal.row(name, &new, file);
+        Some(new)
+    }
+
+    fn better_password(
+        &mut self,
+        name: &str,
+        value: &str,
+        origin: ValueOrigin,
+        file: &str,
+    ) -> Option<String> {
+        let is_shared = self.shared.contains(value);
+        // Its other uses are in other files, so only the value itself may decide.
+        let is_weak = values::is_placeholder(value) || self.guessable.contains(value);
+        if is_weak && (is_shared || name.contains("ROOT") && self.of_backends.contains(name)) {
+            return Some(self.generate(name, value, file));
+        }
+        if is_weak || origin == ValueOrigin::Published {
+            self.proposal.warn("{} in {} has a placeholder as its password. It stays, because server and client must change together.", [name, file]);
+        }
+        None
+    }
+
+    fn better_setting(
+        &mut self,
+        name: &str,
+        value: &str,
+        origin: ValueOrigin,
+        file: &str,
+    ) -> Option<String> {
+        let (role, url, host) = (
+            self.role(name),
+            self.proposal.url.clone(),
+            self.proposal.host().to_owned(),
+        );
+        let is_stand_in = !value.contains(&host)
+            && (origin == ValueOrigin::Published || !value.contains("example."));
+        if let Some(authority) = values::local_authority(value).filter(|_| is_stand_in) {
+            let port = authority
+                .rsplit_once(':')
+                .and_then(|(_, port)| port.parse().ok());
+            let is_own = port.is_some_and(|port| self.local_ports.contains(&port))
+                && !has_word("INTERNAL HEALTH HEALTHCHECK LISTEN URLS", name);
+            if (role == VariableRole::PublicUrl || is_own)
+                && !value.contains(['?', '@'])
+                && !value.contains("0.0.0.0")
+            {
+                return Some(format!("{url}{}", value.split_once(&authority)?.1));
+            }
+            if authority.starts_with("localhost") {
+                self.proposal.warn(
+                    "{} in {} names localhost. If visitors use it, give `-e {}=URL`.",
+                    [name, file, name],
+                );
+            }
+        }
+        match role {
+            VariableRole::PublicUrl if value.is_empty() => return Some(url),
+            VariableRole::PublicHost if values::is_local(value) && is_stand_in => {
+                return Some(host);
+            }
+            VariableRole::AllowedHosts if values::is_local(value) && !value.contains(&host) => {
+                let split = find(
+                    r#"(?i)ALLOWED_HOSTS.*\.split\((?:["']([,; ])["'])?\)"#,
+                    &self.application.code.settings,
+                );
+                let separator = split
+                    .or_else(|| find("([,; ])", value))
+                    .unwrap_or_else(|| ",".to_owned());
+                // The container's own health check uses the last two.
+                let hosts = self
+                    .proposal
+                    .args
+                    .hosts
+                    .iter()
+                    .map(|host| host.as_str().trim_start_matches('*'))
+                    .chain(["localhost", "127.0.0.1"]);
+                return Some(literal(&Vec::from_iter(hosts).join(
+                    if separator.is_empty() {
+                        " "
+                    } else {
+                        &separator
+                    },
+                )));
+            }
+            _ => {}
+        }
+        let better = values::for_production(name, value)?;
+        if origin != ValueOrigin::Published {
+            self.proposal.warn(
+                "{} in {} is set for development: give `-e {}={}`.",
+                [name, file, name, better],
+            );
+            return None;
+        }
+        Some(better.to_owned())
+    }
+
+    fn generate(&mut self, name: &str, old: &str, file: &str) -> String {
+        let role = match self.role(name) {
+            VariableRole::OwnKey | VariableRole::OtherKey => VariableRole::OwnKey,
+            VariableRole::Login => VariableRole::Login,
+            _ => VariableRole::Password,
+        };
+        // Laravel's key and those of AES must have 32 characters.
+        let is_long =
+            role == VariableRole::OwnKey && name != "APP_KEY" && !name.contains("ENCRYPTION");
+        let identity = (
+            role,
+            is_long,
+            if old.is_empty() { name } else { old }.to_owned(),
+        );
+        let subject = name
+            .strip_suffix("_URL")
+            .map_or_else(|| name.to_owned(), |start| format!("{start}_PASSWORD"));
+        let secret = self
+            .replaced
+            .entry(identity)
+            .or_insert_with(|| self.proposal.secrets.generate(&subject, is_long))
+            .clone();
+        self.proposal.row(
+            name,
+            if old.is_empty() {
+                "generated"
+            } else {
+                "generated for a placeholder"
+            },
+            file,
+        );
+        if role == VariableRole::Login {
+            self.proposal.warn(
+                "To log in, read the new {} with `windlass secret edit {}`.",
+                [name, &secret],
+            );
+        }
+        format!("${{{secret}}}")
+    }
+}

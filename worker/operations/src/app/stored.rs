@@ -1,0 +1,328 @@
+//! Stores a build's files from the application's commit as a Git tree in the cluster's repository.
+//! The tree has the submodules' files too, but no history and nothing outside the build's context.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
+use std::fs;
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, ensure};
+use git2::{Index, IndexEntry, IndexTime, Oid, Repository};
+use windlass_adapters::git::stored_sources::{MOST_BYTES, MOST_FILES};
+use windlass_model::model::DockerIgnore;
+use windlass_model::model::compose_syntax::STORED_TREE;
+use windlass_report::report::message::Text;
+
+use super::folder::{docker_ignore, is_credential, is_public_env_file, listed, read_text};
+use super::git_source::GitContext;
+use super::names::normalized;
+use super::{dockerfile, image};
+use crate::setup::git;
+use crate::shell_word::quoted;
+
+const FILE: u32 = 0o100_644;
+const PROGRAM: u32 = 0o100_755;
+const LINK: u32 = 0o120_000;
+const SUBMODULE: u32 = 0o160_000;
+const LFS_POINTER: &[u8] = b"version https://git-lfs.github.com/spec/";
+
+/// The top folder of the checkout that has `dir`.
+pub(super) fn root_of(dir: &Path) -> Option<PathBuf> {
+    let repository = Repository::discover(dir).ok()?;
+    repository.head().ok()?;
+    repository.workdir()?.canonicalize().ok()
+}
+
+/// The files of one build. All paths are absolute.
+pub(super) struct BuildSources {
+    root: PathBuf,
+    context: PathBuf,
+    /// The Dockerfile and the files that name exclusions, which Docker always reads.
+    recipe: [PathBuf; 3],
+    /// The files and folders that the build can read.
+    read: Vec<PathBuf>,
+    ignore: DockerIgnore,
+    repositories: Vec<Repository>,
+    committed: BTreeMap<PathBuf, CommittedFile>,
+    uncommitted: BTreeSet<PathBuf>,
+}
+
+struct CommittedFile {
+    /// An index of `repositories`.
+    repository: usize,
+    id: Oid,
+    mode: u32,
+}
+
+impl BuildSources {
+    /// An edit below `private` does not count, because the stack has that file or folder by itself.
+    pub(super) fn read(
+        root: &Path,
+        dir: &Path,
+        dockerfile: &str,
+        private: &[PathBuf],
+    ) -> Result<Self> {
+        let context = dir
+            .canonicalize()
+            .with_context(|| format!("there is no {}", dir.display()))?;
+        let file = normalized(&context.join(dockerfile));
+        ensure!(
+            context.starts_with(root) && file.starts_with(root),
+            "{dockerfile} is outside of {}",
+            root.display()
+        );
+        let stage = dockerfile::read(&read_text(&file).unwrap_or_default(), None);
+        // Otherwise each change to the application would also replace its database.
+        let read = match image::is_companion(&stage.base) && !stage.may_read_all {
+            true => stage
+                .copied
+                .iter()
+                .map(|path| normalized(&context.join(path)))
+                .collect(),
+            false => vec![context.clone()],
+        };
+        let own_ignore = normalized(&context.join(format!("{dockerfile}.dockerignore")));
+        let mut sources = Self {
+            root: root.to_owned(),
+            recipe: [file, own_ignore, context.join(".dockerignore")],
+            read,
+            ignore: docker_ignore(dir, dockerfile)?.0,
+            context,
+            repositories: Vec::new(),
+            committed: BTreeMap::new(),
+            uncommitted: BTreeSet::new(),
+        };
+        let targets = sources
+            .recipe
+            .iter()
+            .chain(&sources.read)
+            .filter_map(|path| path.canonicalize().ok());
+        sources.read.extend(Vec::from_iter(targets));
+        let mut edited = Vec::new();
+        match root_of(root).filter(|top| top == root) {
+            Some(_) => drop(sources.read_checkout(root, &mut edited)?),
+            None => edited.extend(listed(root)?.iter().map(|path| root.join(path))),
+        }
+        edited.retain(|path| {
+            let is_private = private
+                .iter()
+                .any(|other| path.starts_with(other) && !sources.context.starts_with(other));
+            sources.is_used(path) && !is_private && !sources.is_withheld(path)
+        });
+        sources.uncommitted.extend(edited);
+        Ok(sources)
+    }
+
+    /// Returns the checkout's commit.
+    fn read_checkout(&mut self, dir: &Path, edited: &mut Vec<PathBuf>) -> Result<Oid> {
+        let (opened, mut index) = (Repository::open(dir)?, Index::new()?);
+        index.read_tree(&opened.head()?.peel_to_tree()?)?;
+        let (commit, repository) = (opened.refname_to_id("HEAD")?, self.repositories.len());
+        self.repositories.push(opened);
+        for IndexEntry { path, id, mode, .. } in index.iter() {
+            let path = dir.join(OsStr::from_bytes(&path));
+            if mode != SUBMODULE {
+                if self.is_within(&path) {
+                    self.committed.insert(
+                        path,
+                        CommittedFile {
+                            repository,
+                            id,
+                            mode,
+                        },
+                    );
+                }
+            } else if self.is_used(&path)
+                || self
+                    .read
+                    .iter()
+                    .chain(&self.recipe)
+                    .any(|inner| inner.starts_with(&path))
+            {
+                ensure!(
+                    path.join(".git").exists(),
+                    "the submodule {} is not checked out: run `git submodule update --init --recursive` in {}, or list it in .dockerignore",
+                    self.relative(&path).display(),
+                    quoted(&self.root.to_string_lossy())
+                );
+                if self.read_checkout(&path, edited)? != id {
+                    self.uncommitted.insert(path);
+                }
+            }
+        }
+        let status = [
+            "status",
+            "--porcelain",
+            "-z",
+            "--untracked-files=all",
+            "--no-renames",
+            "--ignore-submodules",
+        ];
+        let printed = git::elsewhere(dir, &status)?;
+        edited.extend(
+            printed
+                .split('\0')
+                .filter_map(|entry| Some(dir.join(entry.get(3..)?))),
+        );
+        Ok(commit)
+    }
+
+    fn relative<'p>(&self, path: &'p Path) -> &'p Path {
+        path.strip_prefix(&self.root).unwrap_or(path)
+    }
+
+    fn is_within(&self, path: &Path) -> bool {
+        self.read
+            .iter()
+            .chain(&self.recipe)
+            .any(|outer| path.starts_with(outer))
+    }
+
+    /// Whether Docker would take it.
+    fn is_used(&self, path: &Path) -> bool {
+        let is_ignored = path
+            .strip_prefix(&self.context)
+            .is_ok_and(|inner| self.ignore.excludes(&inner.to_string_lossy()));
+        self.recipe.iter().any(|file| file == path) || self.is_within(path) && !is_ignored
+    }
+
+    fn is_withheld(&self, edited: &Path) -> bool {
+        let text = read_text(edited).unwrap_or_default();
+        let is_public =
+            self.committed.contains_key(edited) && is_public_env_file(edited, text.as_bytes());
+        is_credential(self.relative(edited), text.as_bytes()) && !is_public
+    }
+
+    /// Names the uncommitted edits, if there are any.
+    pub(super) fn edits(&self) -> Option<Text> {
+        let paths = self
+            .uncommitted
+            .iter()
+            .map(|path| self.relative(path).to_string_lossy());
+        (!self.uncommitted.is_empty()).then(|| Text::list(paths, 3))
+    }
+
+    /// Whether the commit has anything of the context, which Git may ignore as a whole.
+    pub(super) fn is_tracked(&self) -> bool {
+        !self.committed.is_empty()
+            && (self.committed.contains_key(&self.recipe[0]) || !self.recipe[0].exists())
+    }
+
+    fn refuse_oversize(&self) -> Result<()> {
+        let mut size = 0;
+        for path in self
+            .uncommitted
+            .iter()
+            .filter(|path| !self.committed.contains_key(*path))
+            .chain(self.committed.keys())
+        {
+            size += path.symlink_metadata().map_or(0, |found| found.len());
+        }
+        ensure!(
+            size <= MOST_BYTES && self.committed.len() + self.uncommitted.len() <= MOST_FILES,
+            "the sources in {} exceed {} MiB or {MOST_FILES} files: build the image elsewhere, and add that",
+            self.context.display(),
+            MOST_BYTES >> 20
+        );
+        Ok(())
+    }
+
+    /// Returns the context for the stack. `exposed` gets the stored files that may hold credentials.
+    pub(super) fn store(
+        &self,
+        cluster: &Path,
+        exposed: &mut BTreeSet<String>,
+    ) -> Result<GitContext> {
+        self.refuse_oversize()?;
+        let (target, mut index) = (Repository::discover(cluster)?, Index::new()?);
+        let mut add = |path: &Path, mode, bytes: &[u8]| {
+            index.add(&index_entry(self.relative(path), mode, target.blob(bytes)?))
+        };
+        for (path, file) in self
+            .committed
+            .iter()
+            .filter(|(path, _)| !self.uncommitted.contains(*path))
+        {
+            let (blob, shown) = (
+                self.repositories[file.repository].find_blob(file.id)?,
+                self.relative(path),
+            );
+            let bytes = blob.content();
+            if is_credential(shown, bytes) && !is_public_env_file(path, bytes) {
+                if !self.is_used(path) {
+                    continue;
+                }
+                exposed.insert(shown.display().to_string());
+            }
+            if bytes.starts_with(LFS_POINTER) && self.is_used(path) {
+                let content = fs::read(path)?;
+                ensure!(
+                    !content.starts_with(LFS_POINTER),
+                    "{} is in Git LFS: install git-lfs, and run `git lfs pull`",
+                    shown.display()
+                );
+                add(path, file.mode, &content)?;
+            } else {
+                add(path, file.mode, bytes)?;
+            }
+        }
+        for path in &self.uncommitted {
+            if let Ok(to) = path.read_link() {
+                add(path, LINK, to.as_os_str().as_bytes())?;
+            } else if path.is_file() {
+                let is_program = path.metadata()?.permissions().mode() & 0o100 != 0;
+                add(
+                    path,
+                    if is_program { PROGRAM } else { FILE },
+                    &fs::read(path)?,
+                )?;
+            }
+        }
+        let checkout = self
+            .repositories
+            .first()
+            .filter(|_| self.uncommitted.is_empty());
+        let commit = checkout
+            .map(|checkout| checkout.refname_to_id("HEAD"))
+            .transpose()?;
+        Ok(GitContext {
+            url: format!("{STORED_TREE}{}", index.write_tree_to(&target)?),
+            revision: commit.map(|id| id.to_string()).unwrap_or_default(),
+            folder: self.relative(&self.context).display().to_string(),
+        })
+    }
+}
+
+fn index_entry(path: &Path, mode: u32, id: Oid) -> IndexEntry {
+    let never = IndexTime::new(0, 0);
+    IndexEntry {
+        ctime: never,
+        mtime: never,
+        dev: 0,
+        ino: 0,
+        mode,
+        uid: 0,
+        gid: 0,
+        file_size: 0,
+        id,
+        flags: 0,
+        flags_extended: 0,
+        path: path.as_os_str().as_bytes().to_vec(),
+    }
+}
+
+/// Keeps `git gc` from deleting the trees before they are pushed.
+pub(super) fn retain<'c>(
+    cluster: &Path,
+    contexts: impl Iterator<Item = &'c GitContext>,
+) -> Result<()> {
+    for tree in contexts.filter_map(GitContext::stored_tree) {
+        git::run(
+            cluster,
+            &["update-ref", &format!("refs/windlass/trees/{tree}"), tree],
+        )?;
+    }
+    Ok(())
+}

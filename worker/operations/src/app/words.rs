@@ -1,0 +1,55 @@
+//! Searches names and texts of an application.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use regex::bytes::{Regex, RegexBuilder};
+
+/// Whether a run of letters and digits in the text is one of the words, which spaces separate.
+pub(super) fn has_word(words: &str, text: &str) -> bool {
+    let mut runs = text.split(|c: char| !c.is_ascii_alphanumeric());
+    runs.any(|run| {
+        words
+            .split_whitespace()
+            .any(|word| word.eq_ignore_ascii_case(run))
+    })
+}
+
+/// `^` and `$` match at each line, and classes such as `\w` have only ASCII.
+fn compiled(pattern: &str) -> Option<Arc<Regex>> {
+    static KNOWN: Mutex<BTreeMap<String, Arc<Regex>>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock();
+    if !known.contains_key(pattern) {
+        let built = RegexBuilder::new(pattern)
+            .multi_line(true)
+            .unicode(false)
+            .build();
+        debug_assert!(built.is_ok(), "{built:?}");
+        known.insert(pattern.to_owned(), Arc::new(built.ok()?));
+    }
+    known.get(pattern).cloned()
+}
+
+pub(super) fn is_match(pattern: &str, text: &str) -> bool {
+    compiled(pattern).is_some_and(|regex| regex.is_match(text.as_bytes()))
+}
+
+/// For each match, the template with `$1` and so on filled in.
+pub(super) fn find_all(pattern: &str, text: &str, template: &str) -> Vec<String> {
+    let regex = compiled(pattern);
+    let matches = regex
+        .iter()
+        .flat_map(|regex| regex.captures_iter(text.as_bytes()));
+    let filled = matches.map(|groups| {
+        let mut bytes = Vec::new();
+        groups.expand(template.as_bytes(), &mut bytes);
+        String::from_utf8_lossy(&bytes).into_owned()
+    });
+    filled.collect()
+}
+
+/// The first group of the first match.
+pub(super) fn find(pattern: &str, text: &str) -> Option<String> {
+    find_all(pattern, text, "$1").into_iter().next()
+}
