@@ -268,10 +268,10 @@ tasks:
     description: Allow the changes to a stack's storage or passwords that were last refused.
     args: { stack: *stack }
     prepare: windlass-stacks refused "$stack"
-    confirm: These changes are no longer refused. Named volumes and folders stay on the nodes; unnamed volumes are deleted.
+    confirm: These changes are no longer refused. Named volumes and folders stay on the nodes; unnamed volumes and the files in containers are deleted.
     run: windlass-stacks accept "$stack"
   move:
-    description: Copy a stack's data to the node or storage for which a roll was refused, and repeat that roll. The old data stays.
+    description: Copy a stack's data to the node or storage for which a roll was refused, and repeat that roll. Old volumes stay.
     args: { stack: *stack }
     input:
       plan: exec windlass-stacks move-plan "$stack"

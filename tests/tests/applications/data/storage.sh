@@ -56,13 +56,12 @@ echo note >stacks/wiki/uploads/README.md
 edit notes 's|"./above:/srv"|&, "state:/srv/state"|; $ a volumes: { state: {} }'
 stack fresh <<<'services: { app: { image: "REGISTRY/keeper:1", stop_signal: SIGKILL } }'
 fails roll
-names 'unnamed volume' 'To DELETE' 'stacks accept notes' 'name: wiki_pages' 'no files in Git' NAME:/srv/state
+names 'unnamed volume' 'stacks move notes' 'name: wiki_pages' 'no files in Git' NAME:/srv/state
 is "$before" containers vps1
 
 step "consent covers no other change, and stopping a stack hides none"
-sed -n '/id=..docker ps/,/docker cp/{s/shop/notes/g; s|/path|/srv/state|; p}' "$project/docs/applications.md" | on vps1 'sh -e'
-is $'note\nsaved' on vps1 'cat /var/lib/docker/volumes/notes_state/_data/file'
-accept notes
+fails windlass run stacks move notes --yes
+names 'would be refused again'
 accept wiki
 edit fresh 's|SIGKILL|&, volumes: [/srv/state]|'
 edit wiki s/texts/articles/
@@ -71,12 +70,15 @@ fails roll
 names 'web would start without its data in the volume wiki_pages'
 is '' containers vps1 wiki
 
-step "an accepted change is rolled back without consent"
+step "an accepted change is rolled back without consent, and the copy of an unnamed volume stays in use"
 accept wiki
 edit wiki 's|^  web:|&\n    command: "false"|'
 fails roll
+names 'stacks move notes'
+fails windlass run stacks move notes --yes
 names 'exited with status 1'
 is page inside wiki web 'cat /a/file'
+is $'note\nsaved' inside notes db 'head -n 2 /srv/state/file'
 
 step "it is rolled out, which uses the consent up"
 edit wiki /command:/d
@@ -97,3 +99,6 @@ names 'docs: web would start without' 'name: wiki_articles'
 edit docs 's/articles: {}/articles: { name: wiki_articles }/'
 roll
 is article inside docs web 'cat /a/file'
+
+# shellcheck source=tests/tests/applications/data/keep.sh
+. "$(dirname "$0")/keep.sh"

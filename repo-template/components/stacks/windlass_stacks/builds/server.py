@@ -9,6 +9,7 @@ from io import BufferedRWPair
 from ..errors import RetryLater, StepError
 from ..handover import memory
 from ..images import facts as image_facts, prefetch
+from ..keep import layer
 from . import builds, peers as build_peers, transfer as build_transfer
 
 # Seconds between two signs of life. When one cannot be sent, the other node has given up, and the work ends.
@@ -43,5 +44,7 @@ def _answer(stream: BufferedRWPair) -> None:
             build_peers.write(stream, {"result": prefetch.answer(orders, is_untried, report)})
         case {"verb": "memory", "service": service}:
             build_peers.write(stream, {"result": asdict(memory.measure(service))})
+        case {"verb": "layer", "container": container}:
+            build_peers.write(stream, {"result": layer.answer(container)})
         case message:
             build_peers.write(stream, {"result": builds.perform(message, report)})

@@ -26,7 +26,7 @@ RESERVE = 200_000_000
 MANUALLY = "copy it manually, as `windlass help storage` shows"
 
 
-def _folder(location: Location) -> Path:
+def folder_of(location: Location) -> Path:
     if location.is_volume:
         # This returns an existing volume unchanged.
         volume = docker.call("POST", "/volumes/create", body={"Name": location.path})
@@ -39,7 +39,7 @@ def _folder(location: Location) -> Path:
 
 
 def source(move: Move) -> Path:
-    folder = _folder(move.source)
+    folder = folder_of(move.source)
     if not folder.is_dir():
         raise StepError(f"{move.source} is not a folder: {MANUALLY}")
     is_marked = not move.source.node or any(os.path.exists(data_marker(stack)) for stack in move.stacks)
@@ -72,20 +72,28 @@ def _beside(target: Path) -> Path:
 
 
 def staging(move: Move) -> Path:
-    folder = _beside(_folder(move.target))
+    folder = _beside(folder_of(move.target))
     if folder.is_symlink() or not folder.is_dir():
         raise StepError(f"the unfinished copy {folder} is gone")
     return folder
 
 
+def empty_staging(move: Move) -> Path:
+    folder = _beside(_replaceable(move))
+    if folder.exists():
+        shutil.rmtree(folder)
+    folder.mkdir(mode=0o700, parents=True)
+    return folder
+
+
 def basis(move: Move) -> str:
     """What the target has from earlier."""
-    target = _folder(move.target)
+    target = folder_of(move.target)
     return str(target) if _has_content(target) else ""
 
 
 def _replaceable(move: Move) -> Path:
-    target = _folder(move.target)
+    target = folder_of(move.target)
     if os.path.ismount(target):
         raise StepError(f"{move.target} is a mount point. Use a folder in it, or {MANUALLY}")
     # Any other path may belong to another program.
@@ -95,13 +103,13 @@ def _replaceable(move: Move) -> Path:
     return target
 
 
-def make_room(move: Move, count: int, size: int, largest: int) -> None:
+def make_room(move: Move, count: int, size: int, extra: int) -> None:
+    """`extra` are the bytes that are needed besides the copy."""
     tell(f"From {move.source} to {move.target}: {amount(size)}, entries: {count}.")
     target = _replaceable(move)
     target.parent.mkdir(parents=True, exist_ok=True)
     _beside(target).mkdir(mode=0o700, exist_ok=True)
-    # A file that changes is written beside its earlier copy.
-    needed, free = size - move_copy.measure(staging(move))[1] + largest + RESERVE, shutil.disk_usage(target.parent).free
+    needed, free = size - move_copy.measure(staging(move))[1] + extra + RESERVE, shutil.disk_usage(target.parent).free
     if needed > free:
         raise StepError(f"{target.parent} on {node().name} has {amount(free)} free, and the copy needs {amount(needed)}")
     if _has_content(target):

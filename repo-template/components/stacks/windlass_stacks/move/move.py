@@ -15,6 +15,8 @@ from .. import lock
 from ..definitions import Service, load, load_all, node
 from ..errors import StepError
 from ..images import prefetch
+from ..keep import guard as keep_guard, keep
+from ..keep.plan import Keep
 from ..roll import manual, update_plan, updates
 from ..storage import consent, guard, volume_plan
 from ..storage.plan import name_of
@@ -40,23 +42,28 @@ def plan(stack: str) -> None:
     returns = [move.back for move in known if any(move_plan.is_stale(move, *entry) for entry in mounted.items())]
     returns = [move for move in returns if stack in move.stacks]
     moves = returns or [move for move in known if move.state is not State.USED]
-    stacks = {name for move in moves for name in move.stacks}
+    keeps = [] if returns else keep.waiting()
+    stacks = {name for move in moves for name in move.stacks} | {entry.stack for entry in keeps}
     if stack not in stacks:
         raise StepError(
             f"no data of {load(stack).name} is waiting to be moved. Push the change to its volumes or `x-node` first, "
             f"and run this after the refusal. `windlass run stacks restart {stack}` starts it if it is stopped"
         )
     sharing = [name for name in node().sharing if name in services.ready_nodes().values()]
-    _admit(moves, sharing, bool(returns))
+    _admit(moves, keeps, sharing, bool(returns))
+    keeping = keep.admit() if keeps else None
     for move in returns:
         tell(f"The move was rolled back, so the data returns to {move.target}.")
         move_guard.save(move)
     returning = [service for service in defined.values() if returns and service.stack in stacks and service.kind != "job"]
-    print(json.dumps(move_steps_plan.steps(moves, node().name, sharing, returning)))
+    print(json.dumps(move_steps_plan.steps(moves, node().name, sharing, returning, keeping)))
 
 
-def _admit(moves: list[Move], sharing: list[str], is_return: bool) -> None:
-    if not is_return and (others := consent.missing_besides([key for move in moves for key in move.refusals])):
+def _admit(moves: list[Move], keeps: list[Keep], sharing: list[str], is_return: bool) -> None:
+    ended = [key for move in moves for key in move.refusals] + [key for entry in keeps for key in entry.refusals]
+    # Services that were stopped for a copy out of their containers can only start by way of this task.
+    has_begun = keep_guard.held() or (keeps and not moves and all(entry.is_settled for entry in keeps))
+    if not is_return and not has_begun and (others := consent.missing_besides(ended)):
         raise StepError("the roll would be refused again. Correct or accept these changes first", others)
     ready, defined = services.ready_nodes().values(), _defined()
     for move in moves:
@@ -65,7 +72,8 @@ def _admit(moves: list[Move], sharing: list[str], is_return: bool) -> None:
         if not move.is_settled and not move_plan.is_possible(move, moves, move_guard.lasting_specs()):
             raise StepError(f"another service uses {move.target}")
     running = [existing["Spec"] for existing in _running(moves) if name_of(existing["Spec"]) in defined]
-    consent.require([refusal for found in running for refusal in guard.unsaved(defined[name_of(found)], found)])
+    unkept = [found for found in running if all(entry.user != name_of(found) for entry in keeps)]
+    consent.require([refusal for found in unkept for refusal in guard.unsaved(defined[name_of(found)], found)])
     if running:
         tell(f"The final copy will stop {', '.join(sorted({'_'.join(name_of(found)) for found in running}))}.")
 
@@ -87,6 +95,14 @@ def step(is_input: bool) -> None:
     match Verb(order["verb"]):
         case Verb.SEND | Verb.RECEIVE | Verb.COPY_HERE as verb if is_input == (verb is not Verb.COPY_HERE):
             _copy(verb, Pass(order["step"]), move_plan.parse(order["move"]))
+        case Verb.MEASURE_CONTAINERS if not is_input:
+            keep.measure()
+        case Verb.HOLD:
+            keep.hold()
+        case Verb.EXTRACT | Verb.EXTRACT_SPARE as verb:
+            keep.extract(is_spare=verb is Verb.EXTRACT_SPARE)
+        case Verb.RELEASE:
+            keep.release()
         case Verb.FREEZE:
             _freeze([move_plan.parse(move) for move in order["moves"]])
         case Verb.PLACE:
@@ -125,6 +141,7 @@ def _measure(verb: Verb, move: Move) -> None:
     if verb is Verb.SEND:
         print(*sizes)
     elif sizes:
+        # A file that changes is written beside its earlier copy, so the largest counts twice.
         move_folders.make_room(move, *sizes)
     if verb is Verb.RECEIVE and sizes and move.target.node:
         # The roll would pull them while the services are stopped.
@@ -197,8 +214,12 @@ def _resume() -> None:
         order = {name: index for index, name in enumerate(_defined())}
         for existing in sorted(docker.find("services", label=MOVING), key=lambda found: order.get(name_of(found["Spec"]), 0)):
             stack, name = name_of(existing["Spec"])
+            kept = [entry.target for entry in keep_guard.known().keeps if entry.is_settled and entry.user == (stack, name)]
+            is_stale = move_plan.stale_for(existing["Spec"], move_guard.known())
             if move_guard.resume(existing):
-                tell(f"{stack}: starting {name} again, with its former storage")
+                tell(f"{stack}: starting {name} again, with {'its data' if kept else 'its former storage'}")
+            elif kept and not is_stale:
+                tell(f"{existing['Spec']['Name']} stays stopped: it would not find its data in {kept[0]}. Push a correction.")
             else:
                 tell(
                     f"{stack}: {name} stays stopped, because the new storage may have newer data. "

@@ -30,6 +30,12 @@ class Verb(StrEnum):
     RECEIVE = auto()
     # One node has both sides.
     COPY_HERE = auto()
+    # These five copy data out of containers.
+    MEASURE_CONTAINERS = auto()
+    HOLD = auto()
+    EXTRACT = auto()
+    EXTRACT_SPARE = auto()
+    RELEASE = auto()
     FREEZE = auto()
     PLACE = auto()
     CHECK_USE = auto()
@@ -54,11 +60,20 @@ def _pass(step: Pass, move: Move, sharing: list[str]) -> Json:
     return _step(Verb.SEND, [reader], move=move, step=step) | {"peer": _step(Verb.RECEIVE, [writer], move=move, step=step)}
 
 
-def steps(moves: list[Move], here: str, sharing: list[str], returning: list[Service]) -> Json:
-    """After a rollback the data returns to the services in `returning`, which need no roll."""
+def steps(moves: list[Move], here: str, sharing: list[str], returning: list[Service], keeping: list[str] | None = None) -> Json:
+    """After a rollback the data returns to the services in `returning`, which need no roll.
+
+    `keeping` are the nodes that copy data out of containers, if the move includes that.
+    """
     due = [move for move in moves if not move.is_settled]
     live = [_pass(step, move, sharing) for step in Pass if step.is_live for move in due]
-    final = [_step(Verb.FREEZE, [here], moves=due)] if due else []
+    final = []
+    if keeping is not None:
+        live += [_step(Verb.MEASURE_CONTAINERS, [name]) for name in keeping]
+        copies = [_step(verb, [name]) for verb in (Verb.EXTRACT, Verb.EXTRACT_SPARE) for name in keeping]
+        held = {"on_failure": "The data is still in its containers, which may be stopped. Repeat this command to continue."}
+        final += [step | held for step in (_step(Verb.HOLD, [here]), *copies, _step(Verb.RELEASE, [here]))]
+    final += [_step(Verb.FREEZE, [here], moves=due)] if due else []
     final += [_pass(step, move, sharing) for move in due for step in Pass if not step.is_live]
     final += [_step(Verb.PLACE, [ends(move, sharing)[1]], move=move, is_return=bool(returning)) for move in due]
     resume = _step(Verb.RESUME, [here])

@@ -15,6 +15,7 @@ from ..definitions import Service, Stack, is_rollback, node
 from ..errors import RetryLater, StepError
 from ..handover import drain, handover
 from ..images import facts as image_facts, images, prefetch
+from ..keep import guard as keep_guard, plan as keep_plan
 from ..move import guard as move_guard
 from ..status import logs
 from ..storage import consent, guard, volumes
@@ -41,7 +42,7 @@ def prepare(stacks: list[Stack]) -> None:
         for stack in stacks:
             volumes.record_locations(stack)
     else:
-        _admit(due, stacks)
+        _admit(due, planned, stacks)
     rekeyed = roll_plan.with_new_passwords(due)
     early = [update for stack, update in due if roll_plan.may_change_early(stack, update, rekeyed)]
     if not is_rollback():
@@ -63,10 +64,11 @@ def _plan(chosen: list[Stack], stacks: list[Stack]) -> list[Update]:
     return updates.related(planned, stacks)
 
 
-def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
+def _admit(due: list[tuple[Stack, Update]], planned: list[Update], stacks: list[Stack]) -> None:
     """Whatever refuses the roll or makes it wait is found before anything changes."""
     consent.forget_refused()
     move_guard.forget_unsettled()
+    keep_guard.forget_unsettled()
     for stack, update in due:
         updates.require_unpaused(stack.name)
         if roll_plan.must_be_ready(stack, update.service, node().name, is_rollback=False):
@@ -76,7 +78,10 @@ def _admit(due: list[tuple[Stack, Update]], stacks: list[Stack]) -> None:
         if not stack.home and not images.was_deployed(update.service, releases=None):
             image_facts.fetch(update.wanted, update.node_name)
     replaced, moves = [update for _, update in due], [move for stack in stacks for move in volumes.moves(stack)]
-    guard.check(replaced, [*database_guard.review(stacks, replaced), *moves])
+    in_containers = [
+        refusal for update in planned for refusal in guard.container_data(update, keep_plan.replaced(update, update in replaced))
+    ]
+    guard.check(replaced, [*database_guard.review(stacks, replaced), *moves], in_containers)
 
 
 def switch(stacks: list[Stack]) -> None:
@@ -85,7 +90,11 @@ def switch(stacks: list[Stack]) -> None:
     planned = _plan([stack for stack in stacks if stack.home in (None, here)], stacks)
     if not is_rollback():
         names = {stack.name for stack in stacks if stack.home == here}
-        guard.check_storage([update for update in planned if update.service.stack in names and updates.is_due(update)])
+        due = [update for update in planned if update.service.may_run_here and updates.is_due(update)]
+        # The first node may not have reached this one, and visitors have kept writing since.
+        local = [(update, [update.existing["Spec"]]) for update in due if update.existing and update.service.is_bound]
+        in_containers = [refusal for update, specs in local for refusal in guard.container_data(update, specs)]
+        guard.check_storage([update for update in due if update.service.stack in names], in_containers)
     rekeyed = [update.service for update in planned if update.password_changes]
     _apply(roll_plan.switch(stacks, here, is_rollback(), LAST_TO_ROLL_BACK.exists(), rekeyed), stacks, planned)
     LAST_TO_ROLL_BACK.unlink(missing_ok=True)
@@ -205,6 +214,7 @@ def _forget_records(stacks: list[Stack]) -> None:
     for record in records.newest_first("node"):
         if record["Spec"]["Name"] not in members:
             records.forget(record)
+    consent.forget_removed([stack.name for stack in stacks])
     in_use = {records.name_of("image", service.compose.image) for stack in stacks for service in stack.services}
     for kind in ("image", "job", image_facts.RECORD):
         for record in retention.outdated_records(records.newest_first(kind), stacks, in_use):

@@ -6,6 +6,7 @@ from windlass_lib.docker import Json
 from .. import lock
 from ..definitions import load, load_all, node
 from ..handover import drain
+from ..keep import plan as keep_plan
 from ..storage import consent, guard, volumes
 from ..swarm import records, services, spec
 from . import plan as roll_plan, updates
@@ -17,8 +18,9 @@ def restart(stack_name: str, name: str) -> None:
         chosen = [service for service in stack.select(name) if roll_plan.restarts_here(service, node().name)]
         planned = updates.related([updates.plan(service) for service in stack.services], stacks) if chosen else []
         due = [update for update in planned if update.service in chosen and (update.service.kind != "scheduled" or update.is_new)]
+        in_containers = [refusal for update in due for refusal in guard.container_data(update, keep_plan.replaced(update, True))]
         # This node's files may differ from what is deployed.
-        guard.check(due, volumes.moves(stack))
+        guard.check(due, volumes.moves(stack), in_containers)
         for update in due:
             try:
                 volumes.make_folders(update)

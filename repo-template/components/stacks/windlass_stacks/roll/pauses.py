@@ -17,10 +17,7 @@ from ..errors import StepError
 from ..status import health
 from ..storage.plan import name_of
 from ..swarm import services
-from ..swarm.spec import KIND, PAUSED, STACK
-
-# This also stops global services, and jobs that a timer starts.
-NOWHERE = "node.id==paused"
+from ..swarm.spec import KIND, NOWHERE, PAUSED, STACK
 
 
 def _is_paused(service: Json) -> bool:
@@ -49,7 +46,7 @@ def resumed(spec: Json) -> Json:
     return spec
 
 
-def _await_stop(service: Json) -> None:
+def await_stop(service: Json) -> None:
     deadline = time.monotonic() + service["Spec"]["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0) / 1e9 + 60
     while True:
         ready, tasks = services.ready_nodes(), docker.find("tasks", service=service["ID"])
@@ -69,7 +66,7 @@ def pause(ids: list[str]) -> None:
             if not _is_paused(service):
                 services.apply(paused(service["Spec"]), service)
         for service in batch:
-            _await_stop(service)
+            await_stop(service)
 
 
 def resume(ids: list[str]) -> None:

@@ -13,6 +13,7 @@ from ..definitions import REBUILDING, Service, Stack, node, version_of
 from ..errors import RetryLater
 from ..handover import handover, instances
 from ..images import images, prefetch
+from ..keep import guard as keep_guard
 from ..move import guard as move_guard
 from ..storage import plan as storage_plan, volume_plan
 from ..storage.plan import name_of
@@ -105,6 +106,7 @@ def strays(stacks: list[Stack]) -> list[Json]:
 def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
     service = update.service
     require_unpaused(service.stack)
+    update = keep_guard.before_start(update)
     database_guard.before_start(update, stacks)
     move_guard.before_start(update)
     for stray in strays(stacks):

@@ -9,14 +9,25 @@ from ..swarm import records
 from .refusals import Refusal, sentence
 
 REFUSED, ACCEPTED = "refused", "accepted"
+# A consent that outlasts its change.
+LASTING = "disposable"
 
 
 def is_given(refusal: Refusal) -> bool:
+    if refusal.is_lasting and records.get(LASTING, refusal.key):
+        return True
     return records.get(ACCEPTED, records.name_of(REFUSED, refusal.key)) is not None
 
 
+def use(refusal: Refusal) -> bool:
+    """Whether the consent is given. A lasting one then stays until its stack is removed."""
+    if (is_accepted := is_given(refusal)) and refusal.is_lasting:
+        records.put(LASTING, refusal.key, "yes", refusal.stacks[0])
+    return is_accepted
+
+
 def require(refusals: list[Refusal]) -> None:
-    missing = [refusal for refusal in dict.fromkeys(refusals) if not is_given(refusal)]
+    missing = [refusal for refusal in dict.fromkeys(refusals) if not use(refusal)]
     for refusal in missing:
         records.put(REFUSED, refusal.key, f"{refusal.problem}. {refusal.remedy}.", " ".join(refusal.stacks))
     if missing:
@@ -57,6 +68,12 @@ def give(stack: str) -> None:
 def forget_refused() -> None:
     for record in records.newest_first(REFUSED):
         records.forget(record)
+
+
+def forget_removed(stacks: list[str]) -> None:
+    for record in records.newest_first(LASTING):
+        if record["Spec"]["Labels"][records.STACK] not in stacks:
+            records.forget(record)
 
 
 def keep_only(pending: list[Refusal]) -> None:

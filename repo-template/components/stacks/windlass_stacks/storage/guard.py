@@ -9,6 +9,7 @@ from windlass_lib.docker import Json
 from ..database import passwords
 from ..definitions import Service, node
 from ..images import facts as image_facts, images
+from ..keep import guard as keep_guard
 from ..move import guard as move_guard
 from ..roll.update_plan import Update
 from ..swarm.spec import STACK
@@ -20,15 +21,29 @@ from .refusals import Refusal
 UNMOUNTED = Path("/var/lib/windlass-stacks/unmounted")
 
 
-def check(replaced: list[Update], moves: list[Refusal]) -> None:
+def check(replaced: list[Update], moves: list[Refusal], in_containers: list[Refusal]) -> None:
     """Raises unless the owner has accepted everything that replacing these services does."""
-    check_storage(replaced, [*moves, *(refusal for update in replaced for refusal in passwords.obstacles(update))])
+    check_storage(replaced, in_containers, [*moves, *(refusal for update in replaced for refusal in passwords.obstacles(update))])
 
 
-def check_storage(replaced: list[Update], others: Sequence[Refusal] = ()) -> None:
+def check_storage(replaced: list[Update], in_containers: list[Refusal], others: Sequence[Refusal] = ()) -> None:
     # Sites must return after the loss of the swarm, when there is no container left to lose.
     judged = [update for update in replaced if update.previous or not images.was_deployed(update.service)]
-    consent.require(move_guard.review(replaced, [*losses(replaced), *others, *unmounted(judged)]))
+    # An unnamed volume is in both lists, and only its container tells whether it can be copied.
+    examined = {refusal.key for refusal in in_containers}
+    lost = [refusal for refusal in losses(replaced) if refusal.key not in examined]
+    consent.require([*in_containers, *move_guard.review(replaced, [*lost, *others, *unmounted(judged)])])
+
+
+def container_data(update: Update, replaced: list[Json]) -> list[Refusal]:
+    """What would be deleted with the containers of these specifications."""
+
+    def volumes(previous: Json) -> list[str]:
+        old, new = _layout(update.service, previous, update.wanted), _layout(update.service, update.wanted, previous)
+        # A server whose folder changes would not find the copy.
+        return storage_plan.unsaved(old, new, _siblings(previous)) if old.data in ("", new.data) else []
+
+    return keep_guard.review(update, [(previous, volumes(previous)) for previous in replaced])
 
 
 def _layout(service: Service, spec: Json, similar: Json) -> Layout:
@@ -66,7 +81,7 @@ def unsaved(service: Service, deployed: Json) -> list[Refusal]:
     """What stopping the service would delete."""
     paths = storage_plan.unmounted(_layout(service, deployed, deployed), _siblings(deployed))
     unaccepted = [path for path in paths if not consent.is_given(refusals.of_unmounted(deployed, path))]
-    return [refusals.of_unsaved(deployed, deployed, path) for path in unaccepted]
+    return [refusals.of_unsaved(deployed, deployed, path) for path in unaccepted] + keep_guard.unsaved(service, deployed)
 
 
 def report_unmounted(local: list[Update]) -> None:

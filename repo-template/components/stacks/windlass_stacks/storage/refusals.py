@@ -28,6 +28,8 @@ class Refusal:
     is_movable: bool = False
     # What the task `accept` would mean.
     consequence: str = "To go without that data"
+    # The consent also covers later releases.
+    is_lasting: bool = False
 
 
 def of_move(stack: str, volume: str, before: str, place: str, destination: Location | None) -> Refusal:
@@ -126,7 +128,7 @@ def of_unsaved(old: Json, new: Json, path: str) -> Refusal:
         (stack, name_of(old)[0]),
         f"unsaved {stack} {service} {path}",
         f"{service} has {path} in an unnamed volume, which is deleted with its container",
-        "Copy the data out first, as `windlass help applications` shows",
+        f"To keep it, mount a volume at exactly that path, push, and run `windlass run stacks move {stack}`",
         consequence="To DELETE the volume",
     )
 

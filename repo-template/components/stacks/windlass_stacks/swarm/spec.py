@@ -22,6 +22,10 @@ POSTGRESQL = "windlass.postgresql"
 PAUSED = "windlass.paused"
 # The service is stopped for the task `move`.
 MOVING = "windlass.moving"
+# That task has yet to copy the data out of its stopped containers.
+HELD = "windlass.held"
+# This constraint also stops global services, and jobs that a timer starts.
+NOWHERE = "node.id==paused"
 # Makes `docker stack ls` and Portainer group the services.
 NAMESPACE = "com.docker.stack.namespace"
 MILLISECOND = 1_000_000

@@ -8,7 +8,7 @@ from windlass_lib.docker import Json
 
 from ..definitions import Service
 from ..rendered import Resources
-from .spec import MOVING, PAUSED, STACK, data_marker, is_stopped
+from .spec import HELD, MOVING, PAUSED, STACK, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 # The exit status after SIGKILL. Docker does not always notice that the kernel sent it for lack of memory.
@@ -91,7 +91,7 @@ def why_stopped(existing: Json) -> str | None:
     stack = existing["Spec"]["Labels"][STACK]
     if PAUSED in existing["Spec"]["Labels"]:
         return f"is stopped for a restore; once that has ended, `windlass run backups resume {stack}` starts it"
-    if MOVING in existing["Spec"]["Labels"]:
+    if {MOVING, HELD} & existing["Spec"]["Labels"].keys():
         return f"is stopped for a move of its data; `windlass run stacks move {stack}` completes it"
     return f"is stopped; `windlass run stacks restart {stack}` starts it" if is_stopped(existing["Spec"]) else None
 

@@ -1,0 +1,1 @@
+"""Finds the data that containers have outside of volumes, and copies it into volumes."""
