@@ -4,13 +4,16 @@ import socket
 import tempfile
 import threading
 import time
+from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from stacks_fixture import Tables
-from windlass_stacks import lock
+from stacks_fixture import NODE, Tables, deployed, service, shop
+from windlass_stacks import definitions, lock
 from windlass_stacks.errors import StepError
+from windlass_stacks.rendered import Server
 from windlass_stacks.status import socket as status_socket, status
+from windlass_stacks.swarm.verdicts import Problem
 
 
 def query() -> bytes:
@@ -37,3 +40,37 @@ class StatusSocket(Tables):
         self.assertEqual([query() for _ in results], [b"0 1.0\n", b"", b"1 1.0: web is not running\n"])
         load.assert_called_with("shop")
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
+
+
+class Versions(Tables):
+    def test_the_main_image_has_the_own_code(self) -> None:
+        nginx, redis = service("nginx", "published", image="build:proxy"), service("redis", image="redis:7")
+        web, flower = service("web"), service("flower", "published", image="flower:2")
+        rows = [
+            ("behind a built proxy", [redis, nginx, web], "shop:1"),
+            ("of most services", [flower, web, service("worker")], "shop:1"),
+            ("or else the published one", [web, flower], "flower:2"),
+            ("a static site", [redis, service("warm", "job"), nginx], "build:proxy"),
+        ]
+        self.check(lambda found: definitions.main_image([each.compose for each in found], {"redis": Server("redis")}), rows)
+
+    def test_a_node_that_runs_nothing_reports_only_problems(self) -> None:
+        web, redis = service("web", "published", ["vps2"]), replace(service("redis", image="redis:7"), is_main=False)
+        for module in (status, definitions):
+            self.enterContext(mock.patch.object(module, "node", return_value=NODE))
+        self.enterContext(mock.patch.object(status.services, "deployed", {"shop_web_vps2": deployed(web)}.get))
+        self.enterContext(mock.patch.object(status, "_crashes", return_value=None))
+
+        def judge(here, problem):
+            with (
+                mock.patch.object(status.instances, "containers", lambda of: of in here),
+                mock.patch.object(status, "_problem", return_value=problem),
+            ):
+                return status.judge(shop(redis, web), only_local=False, is_changing=False)
+
+        rows = [
+            ("nothing runs here", [], None, (0, "-")),
+            ("only Redis does", [redis], None, (0, "1")),
+            ("Redis runs nowhere", [], Problem("is not running"), (1, "1: cause: redis is not running")),
+        ]
+        self.check(judge, rows)

@@ -26,6 +26,8 @@ SYSTEM_PATH = re.compile(
 )
 # How a database is recognised in an image of unknown name.
 ENGINE_FOLDERS = {"/var/lib/postgresql": "postgres", "/var/lib/postgresql/data": "postgres", "/var/lib/mysql": "mariadb"}
+# The name of a service or image that stands in front of the application.
+PROXY = re.compile(r"nginx(-unprivileged)?|caddy|traefik|haproxy|httpd|varnish|(reverse[-_])?proxy")
 # Shorter values would mask ordinary words in logs.
 SHORTEST_MASKED = 4
 # Settings that the node which asks for a build has sent along.
@@ -202,7 +204,7 @@ def load(name: str) -> Stack:
     is_older = stack.replacement is None
     documents = {service: _document(name, service, is_older) for service in stack.order}
     composed = {service: parse(Compose, document) for service, document in documents.items()}
-    main = main_image(list(composed.values()))
+    main = main_image(list(composed.values()), stack.servers)
     for service, compose in composed.items():
         needs = stack.dependencies.get(service, [])
         if late.intersection(needs):
@@ -217,11 +219,17 @@ def load(name: str) -> Stack:
     return Stack(name, services, list(documents.values()))
 
 
-def main_image(composed: list[Compose]) -> str:
-    """The image of most services, or else of a published service."""
-    ordered = sorted(composed, key=lambda compose: compose.kind != "published")
-    counts = Counter(compose.image for compose in ordered)
-    return max(counts, key=lambda image: counts[image], default="")
+def main_image(composed: list[Compose], servers: dict[str, Server]) -> str:
+    """The image with the application's own code: that of most services, or else of a published service."""
+    counts = Counter(compose.image for compose in composed)
+    lasting = {compose.image for compose in composed if compose.kind in ("published", "internal")}
+
+    def rank(compose: Compose) -> tuple[int, ...]:
+        is_server = bool(servers.get(compose.name, Server()).engine)
+        is_proxy = any(map(PROXY.fullmatch, (compose.name, ImageName.parse(compose.image).base)))
+        return compose.image in lasting, not is_server, not is_proxy, counts[compose.image], compose.kind == "published"
+
+    return max(composed, key=rank).image if composed else ""
 
 
 def _document(stack: str, service: str, may_lack_listing: bool) -> Json:

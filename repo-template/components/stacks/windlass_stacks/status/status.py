@@ -1,6 +1,7 @@
 """A stack's version and health on this node, for its gate and for the health checks between rolls."""
 
 import time
+from contextlib import suppress
 from dataclasses import replace
 
 from windlass_lib import docker
@@ -15,6 +16,8 @@ from .crash_plan import Kind
 
 # Every health check reads them while a service keeps crashing.
 SEARCHED_LINES = 300
+# In place of the version, on a node that runs nothing of the stack and has no problem to report.
+ELSEWHERE = "-"
 
 
 def show(stack: Stack, only_local: bool, is_changing: bool) -> int:
@@ -26,11 +29,15 @@ def show(stack: Stack, only_local: bool, is_changing: bool) -> int:
 def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
     """The exit status and the status line. `only_local` judges the present moment of what is bound to this node."""
     local = [service for service in stack.services if service.may_run_here and (service.is_bound or not only_local)]
-    main = sorted(local, key=lambda service: ("published", "internal", "scheduled", "job").index(service.kind))[:1]
+    kinds = ("published", "internal", "scheduled", "job")
+    candidates = local if only_local else stack.services
+    main = sorted(candidates, key=lambda service: (not service.is_main, kinds.index(service.kind), service not in local))[:1]
     version, problems = "unknown", []
     try:
         for service in main:
-            version = _version(service)
+            # Without quorum the version on another node is unknown, which is no fault of this node's services.
+            with suppress(*([] if service in local else [DockerError])):
+                version = _version(service)
         local = [service for service in local if service.kind != "job"]
         # A drained instance is no incident, and the step that drains it judges the result.
         updating = [service for service in local if is_changing and not only_local and _is_updating(service)]
@@ -41,9 +48,17 @@ def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
                 name = f"the job {service.name}" if service.kind == "scheduled" else service.name
                 detail = problem.detail and service.mask(f"{service.name} {problem.detail}")
                 problems.append(replace(problem, summary=f"{name} {problem.summary}", detail=detail))
+        if not problems and not updating and _runs_only_elsewhere(stack):
+            version = ELSEWHERE
     except DockerError as error:
         problems = [Problem("Docker cannot be queried", str(error))]
     return verdicts.exit_status(problems), verdicts.status_line(version, problems)
+
+
+def _runs_only_elsewhere(stack: Stack) -> bool:
+    """A stack of nothing but jobs counts as running wherever they may."""
+    lasting = [service for service in stack.services if service.kind in ("published", "internal")]
+    return bool(lasting) and not any(map(instances.containers, lasting))
 
 
 def _is_updating(service: Service) -> bool:
@@ -54,7 +69,7 @@ def _is_updating(service: Service) -> bool:
 def _version(service: Service) -> str:
     if service.is_bound and (found := instances.containers(service)):
         return version_of(docker.call("GET", f"/containers/{found[0]['Id']}/json")["Config"]["Image"])
-    existing = services.deployed(service.swarm_name(node().name))
+    existing = services.deployed(service.swarm_name(node().name if service.may_run_here else service.nodes[0]))
     return version_of(existing["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]) if existing else "none"
 
 
