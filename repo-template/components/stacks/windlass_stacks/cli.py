@@ -17,6 +17,7 @@ from .database import move as database_move
 from .definitions import load, load_all
 from .errors import RetryLater, StepError
 from .handover import addresses, drain, instances
+from .keep import keep
 from .move import move
 from .roll import deploy, manual, pauses
 from .status import crashes, queries, status
@@ -102,10 +103,10 @@ def _run(arguments: argparse.Namespace) -> int:
         case "await-edges":
             pauses.await_edges()
         case "refused":
-            consent.show(arguments.stack)
+            consent.show(arguments.stack, keep.refusal_keys())
         case "accept":
             with lock.exclusive():
-                consent.give(arguments.stack)
+                consent.give(arguments.stack, keep.refusal_keys())
         case "follow":
             threading.Thread(target=crashes.follow, daemon=True).start()
             threading.Thread(target=serve_status, daemon=True).start()

@@ -17,6 +17,7 @@ is_whole() {
 
 step "caches refuse nothing"
 rm -rf stacks/*
+roll
 stack shop <<'END'
 x-node: vps1
 services:
@@ -95,9 +96,14 @@ for id in $workers; do on vps1 "docker exec $id sh -c 'mkdir /uploads; echo >/up
 edit blog s/one/two/
 fails roll
 names web-data:/data 'open /data/db.sqlite3'
-edit blog 's|^  web:|&\n    volumes: ["web-data:/data"]\n    command: "false"|; s|deploy:|volumes: ["./uploads:/uploads"], &|
+edit blog 's|^  web:|&\n    volumes: ["web-data:/data"]\n    command: "false"|; s|deploy: { replicas: 2 }|volumes: ["./uploads:/uploads"]|
     $ a volumes: { web-data: {} }'
+inside blog web 'mkdir /attachments; echo >/attachments/disposable'
 fails roll
+# This consent covers only the folder that got no volume.
+accept blog
+fails roll
+names 'volume at /data does not have' 'volume at /uploads does not have'
 fails move blog
 names 'stays stopped'
 fails windlass run stacks restart blog web

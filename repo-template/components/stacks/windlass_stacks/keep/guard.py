@@ -88,6 +88,8 @@ def review(update: Update, replaced: list[tuple[Json, list[str]]]) -> list[Refus
     if interrupted := [keep_plan.refusal_of_held(old) for old, _ in replaced if HELD in old["Labels"]]:
         return interrupted
     found = [source for old, volumes in replaced for source in sources(old, volumes)]
+    # Only the first refusal reaches the headline.
+    found.sort(key=lambda source: source.finding.evidence is Evidence.UPLOADS)
     refusals: dict[str, Refusal] = {}
     for source in (source for source in found if not keep_plan.is_declared_disposable(source, update.wanted)):
         keep = keep_plan.keep_of(source, update.wanted)

@@ -36,6 +36,10 @@ def waiting() -> list[Keep]:
     return [keep for keep in keep_guard.known().keeps if keep.state is not State.USED]
 
 
+def refusal_keys() -> list[str]:
+    return [key for keep in waiting() for key in keep.refusals]
+
+
 def _in_state(state: State) -> list[Keep]:
     return [keep for keep in waiting() if keep.state is state]
 
@@ -79,7 +83,7 @@ def admit() -> list[str]:
             raise StepError("Swarm would delete the stopped containers. Run `docker swarm update --task-history-limit 3` first")
         sources, deployed = _sources(keeps), move_guard.lasting_specs()
         if not all(keep_plan.is_possible(keep, sources, deployed, node().sharing) for keep in keeps):
-            raise StepError("the containers have changed since the roll was refused. Retry the roll first")
+            raise StepError("no container with the data can reach its new volume. Roll out new roles first, or retry the roll")
         tell(f"The copy will stop {', '.join(sorted({'_'.join(keep.user) for keep in keeps}))}.")
     names = {name for existing in _services(keeps) for name in keep_guard.containers(existing["Spec"]).values()}
     return sorted(names | {entry.node for entry in keep_guard.known().pending})

@@ -45,6 +45,8 @@ class Keep:
     # In Swarm's form.
     mount: Json
     target: Location
+    # The stack's name in that release.
+    new_stack: str
     # The unnamed volumes in it, which no search of the layer finds.
     volumes: list[str] = field(default_factory=list)
     # The keys of the refusals that it ends.
@@ -123,7 +125,8 @@ def keep_of(source: Source, new: Json) -> Keep | None:
         return None
     if Layout(source.spec).mounts.get(point, {}).get("Source"):
         return None
-    return Keep(*name_of(source.spec), finding.path if finding.is_file else point, Layout(new).mounts[point], target)
+    path = finding.path if finding.is_file else point
+    return Keep(*name_of(source.spec), path, Layout(new).mounts[point], target, name_of(new)[0])
 
 
 def _slug(text: str) -> str:
@@ -241,4 +244,6 @@ def with_copies(spec: Json, keeps: list[Keep], sharing: list[str]) -> tuple[Json
         if is_in_reach and keep.target.node:
             spec["Labels"][NODE] = keep.target.node
             spec["TaskTemplate"]["Placement"] = {"Constraints": on_node(keep.target.node)}
+            # Replicas that had their own files may not be able to share them.
+            spec["Mode"].get("Replicated", {})["Replicas"] = 1
     return spec, finds_all

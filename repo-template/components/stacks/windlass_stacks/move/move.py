@@ -43,7 +43,9 @@ def plan(stack: str) -> None:
     returns = [move for move in returns if stack in move.stacks]
     moves = returns or [move for move in known if move.state is not State.USED]
     keeps = [] if returns else keep.waiting()
-    stacks = {name for move in moves for name in move.stacks} | {entry.stack for entry in keeps}
+    stacks = {name for move in moves for name in move.stacks} | {
+        name for entry in keeps for name in (entry.stack, entry.new_stack)
+    }
     if stack not in stacks:
         raise StepError(
             f"no data of {load(stack).name} is waiting to be moved. Push the change to its volumes or `x-node` first, "
@@ -60,7 +62,7 @@ def plan(stack: str) -> None:
 
 
 def _admit(moves: list[Move], keeps: list[Keep], sharing: list[str], is_return: bool) -> None:
-    ended = [key for move in moves for key in move.refusals] + [key for entry in keeps for key in entry.refusals]
+    ended = [key for move in moves for key in move.refusals] + keep.refusal_keys()
     # Services that were stopped for a copy out of their containers can only start by way of this task.
     has_begun = keep_guard.held() or (keeps and not moves and all(entry.is_settled for entry in keeps))
     if not is_return and not has_begun and (others := consent.missing_besides(ended)):

@@ -47,20 +47,22 @@ def withdraw(keys: Iterable[str]) -> None:
         records.drop(ACCEPTED, records.name_of(REFUSED, key))
 
 
-def _refused(stack: str) -> list[Json]:
+def _refused(stack: str, keepable: list[str]) -> list[Json]:
+    """`keepable` are the keys for data that `move` would save. Accepting another change must not delete it."""
     found = [record for record in records.newest_first(REFUSED) if stack in record["Spec"]["Labels"][records.STACK].split()]
     if not found:
         raise StepError(f"no change to {stack} has been refused. Roll it out first, and accept it after the refusal")
-    return found
+    names = {records.name_of(REFUSED, key) for key in keepable}
+    return [record for record in found if record["Spec"]["Name"] not in names] or found
 
 
-def show(stack: str) -> None:
-    for record in reversed(_refused(stack)):
+def show(stack: str, keepable: list[str]) -> None:
+    for record in reversed(_refused(stack, keepable)):
         print(record["Spec"]["Labels"][records.VALUE])
 
 
-def give(stack: str) -> None:
-    for record in _refused(stack):
+def give(stack: str, keepable: list[str]) -> None:
+    for record in _refused(stack, keepable):
         records.put(ACCEPTED, record["Spec"]["Name"], "yes", stack)
     print("Accepted. To repeat a refused roll, run `windlass retry CLUSTER`, or without a worker `windlass roll --retry`.")
 
