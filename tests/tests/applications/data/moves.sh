@@ -94,8 +94,31 @@ move
 is_whole
 is late inside 'cat /a/late'
 
-step "a worker rolls the move to GlusterFS, for two nodes"
+step "the uploads in two nodes' containers are merged, and x-node chooses among their databases"
+stack blog <<'END'
+x-app: &app { image: "REGISTRY/plain:1", command: [busybox, nc, -ll, -p, "8000", -e, "true"], stop_signal: SIGKILL }
+services:
+  web: { <<: *app, ports: ["9002:8000"] }
+  api: { <<: *app, ports: ["9003:8000"] }
+END
 edit wiki '/entrypoint/d; s/vps2/vps1/'
+roll
+is - on vps2 'windlass-stacks status wiki'
+for node in $NODES; do
+    on "$node" "docker exec $(containers "$node" blog_web) sh -c 'mkdir /uploads; echo >/uploads/$node'"
+    on "$node" "docker exec $(containers "$node" blog_api) sh -c 'mkdir /db; echo $node >/db/ibdata1'"
+done
+edit blog 's|9002:8000"]|&, volumes: ["uploads:/uploads"]|; s|9003:8000"]|&, volumes: ["db:/db"], x-node: vps2|
+    $ a volumes: { db: {}, uploads: { x-shared: true } }'
+fails roll
+names 'uploads in /uploads' 'a database in /db'
+windlass run stacks move blog --yes
+is $'vps1\nvps2' on vps2 'windlass-stacks exec blog web ls /uploads'
+is vps2 on vps2 'windlass-stacks exec blog api cat /db/ibdata1'
+is vps1 on vps1 'cat /var/lib/windlass-stacks/data/blog/api-*/ibdata1'
+rm -r stacks/blog
+
+step "a worker rolls the move to GlusterFS, for two nodes"
 commit
 git remote remove origin
 windlass worker install --yes --no-acme
