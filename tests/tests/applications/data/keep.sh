@@ -3,7 +3,7 @@
 
 move() { windlass run stacks move "$1" --yes; }
 # database PATH: a script that writes a file with SQLite's header.
-database() { echo "printf \"SQLite format 3\\\\0\" >$1; busybox truncate -s 4096 $1"; }
+database() { printf %s "printf \"SQLite format 3\\\\0\" >$1; busybox truncate -s 4096 $1"; }
 written() { on vps1 'wc -l <acknowledged'; }
 grows() { [ "$(written)" -gt "$1" ]; }
 
