@@ -9,14 +9,25 @@ from ..swarm import records
 from .refusals import Refusal, sentence
 
 REFUSED, ACCEPTED = "refused", "accepted"
+# A consent that outlasts its change.
+LASTING = "disposable"
 
 
 def is_given(refusal: Refusal) -> bool:
+    if refusal.is_lasting and records.get(LASTING, refusal.key):
+        return True
     return records.get(ACCEPTED, records.name_of(REFUSED, refusal.key)) is not None
 
 
+def use(refusal: Refusal) -> bool:
+    """Whether the consent is given. A lasting one then stays until its stack is removed."""
+    if (is_accepted := is_given(refusal)) and refusal.is_lasting:
+        records.put(LASTING, refusal.key, "yes", refusal.stacks[0])
+    return is_accepted
+
+
 def require(refusals: list[Refusal]) -> None:
-    missing = [refusal for refusal in dict.fromkeys(refusals) if not is_given(refusal)]
+    missing = [refusal for refusal in dict.fromkeys(refusals) if not use(refusal)]
     for refusal in missing:
         records.put(REFUSED, refusal.key, f"{refusal.problem}. {refusal.remedy}.", " ".join(refusal.stacks))
     if missing:
@@ -36,20 +47,22 @@ def withdraw(keys: Iterable[str]) -> None:
         records.drop(ACCEPTED, records.name_of(REFUSED, key))
 
 
-def _refused(stack: str) -> list[Json]:
+def _refused(stack: str, keepable: list[str]) -> list[Json]:
+    """`keepable` are the keys for data that `move` would save. Accepting another change must not delete it."""
     found = [record for record in records.newest_first(REFUSED) if stack in record["Spec"]["Labels"][records.STACK].split()]
     if not found:
         raise StepError(f"no change to {stack} has been refused. Roll it out first, and accept it after the refusal")
-    return found
+    names = {records.name_of(REFUSED, key) for key in keepable}
+    return [record for record in found if record["Spec"]["Name"] not in names] or found
 
 
-def show(stack: str) -> None:
-    for record in reversed(_refused(stack)):
+def show(stack: str, keepable: list[str]) -> None:
+    for record in reversed(_refused(stack, keepable)):
         print(record["Spec"]["Labels"][records.VALUE])
 
 
-def give(stack: str) -> None:
-    for record in _refused(stack):
+def give(stack: str, keepable: list[str]) -> None:
+    for record in _refused(stack, keepable):
         records.put(ACCEPTED, record["Spec"]["Name"], "yes", stack)
     print("Accepted. To repeat a refused roll, run `windlass retry CLUSTER`, or without a worker `windlass roll --retry`.")
 
@@ -57,6 +70,12 @@ def give(stack: str) -> None:
 def forget_refused() -> None:
     for record in records.newest_first(REFUSED):
         records.forget(record)
+
+
+def forget_removed(stacks: list[str]) -> None:
+    for record in records.newest_first(LASTING):
+        if record["Spec"]["Labels"][records.STACK] not in stacks:
+            records.forget(record)
 
 
 def keep_only(pending: list[Refusal]) -> None:
