@@ -1588,6 +1588,20 @@ suites:
       - worker/operations/src/copies/
       - worker/operations/src/pins/
 
+  - name: three-applications
+    image: stack
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e onboarding::three_applications::"
+    inputs:
+      - repo-template/components/stacks/windlass_stacks/builds/
+      - tests/lab/applications/
+      - tests/lab/images/node.sh
+      - tests/tests/onboarding/three_applications.
+      - worker/adapters/src/git/stored_sources.rs
+      - worker/operations/src/app/
+      - worker/service/src/deploy/sources.
+
   - name: on-the-node
     image: bare
     needs: [authority, delay, package]

@@ -10,5 +10,6 @@ mod provider;
 mod quick_start;
 mod refusals;
 mod registrar;
+mod three_applications;
 mod tutorial;
 mod vps;

@@ -9,7 +9,7 @@ mapfile -t sources < <(cd "$here" && find django -type f ! -name '*.pyc' | LC_AL
 begin django "${sources[@]}"
 unpack python3,python3-mysqldb,python3-psycopg2
 rm -rf "$unpacked"/usr/lib/python3.11/{config-*,sitecustomize.py,lib2to3,pydoc_data,test,distutils} \
-    "$unpacked"/usr/lib/python3.11/lib-dynload/_{curses,dbm,sqlite3,test}* "$unpacked"/usr/lib/python3.11/lib-dynload/nis.*
+    "$unpacked"/usr/lib/python3.11/lib-dynload/_{curses,dbm,test}* "$unpacked"/usr/lib/python3.11/lib-dynload/nis.*
 take /usr/bin/python3 /usr/lib/python3.11 /usr/lib/python3/dist-packages
 # glibc loads it when a thread ends, so no program links it.
 take "$(cd "$unpacked" && echo lib/*/libgcc_s.so.1)"

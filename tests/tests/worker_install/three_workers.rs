@@ -35,6 +35,8 @@ fn a_push_deploys_after_the_loss_of_any_node() -> Result<()> {
         node.kill()?;
         let began = Instant::now();
         let head = owner.commit_note(lost)?;
+        // Applications' sources are on a branch of their own.
+        cluster.git(&["push", "origin", "HEAD:refs/heads/windlass-sources"])?;
         cluster.git(&["push"])?;
         let others: Vec<&str> = NODES.into_iter().filter(|name| *name != lost).collect();
         owner.deployed(lost, &others)?;
@@ -43,7 +45,7 @@ fn a_push_deploys_after_the_loss_of_any_node() -> Result<()> {
             node.start()?;
             node.sh("systemctl start windlass rabbitmq-server")?;
             assert_eq!(
-                node.sh("git -C /srv/windlass/cluster.git rev-parse main")?
+                node.sh("git -C /srv/windlass/cluster.git rev-parse main windlass-sources | uniq")?
                     .trim(),
                 head
             );

@@ -26,6 +26,16 @@ fn compose_files_keep_their_comments_and_lose_their_passwords() {
 }
 
 #[test]
+fn an_application_s_files_complete_the_options() {
+    run("guess");
+}
+
+#[test]
+fn a_commit_reaches_the_remote_exactly() {
+    run("stored");
+}
+
+#[test]
 fn a_refusal_changes_nothing() {
     run("refusal");
 }

@@ -28,10 +28,12 @@ impl Stage<'_> {
 
         let options = ["--host", HOST, "--health", "/", "--node", NODE];
         screen.command(&format!(
-            "windlass app add tests/demo/shop {} --no-commit",
+            "windlass app add ../shop {} --no-commit",
             options.join(" ")
         ));
-        let source = format!("{DEMO}/shop");
+        // Outside of Git the sources are copied, and later chapters edit that copy.
+        let source = self.cluster.dir().join("shop").display().to_string();
+        Said::of(Command::new("cp").args(["-rT", &format!("{DEMO}/shop"), &source]))?.ended(0);
         let mut add = self.cluster.windlass(&["app", "add", &source]);
         let added = Said::of(add.args(options).arg("--no-commit"))?;
         ensure!(added.code == Some(0), "{added}");

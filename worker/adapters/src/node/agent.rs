@@ -312,15 +312,11 @@ impl NodeWriter for Nodes {
         script: &str,
         arguments: &[&str],
         input: Option<std::fs::File>,
-    ) -> std::io::Result<String> {
+    ) -> io::Result<String> {
         let argv = self
             .as_root(node, script, arguments)
-            .map_err(std::io::Error::other)?;
-        let (connection, _) = self
-            .pool
-            .connection(node)
-            .await
-            .map_err(std::io::Error::other)?;
+            .map_err(io::Error::other)?;
+        let (connection, _) = self.pool.connection(node).await.map_err(io::Error::other)?;
         connection.feed(&argv, input).await
     }
 

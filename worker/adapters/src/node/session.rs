@@ -155,14 +155,14 @@ impl Connection {
         &self,
         argv: &[&str],
         input: Option<std::fs::File>,
-    ) -> std::io::Result<String> {
+    ) -> io::Result<String> {
         let mut ssh = self.client(argv, false);
-        ssh.stdin(input.map_or_else(std::process::Stdio::null, Into::into));
+        ssh.stdin(input.map_or_else(Stdio::null, Into::into));
         let ended = ssh.kill_on_drop(true).output().await?;
         if !ended.status.success() {
             let errors = String::from_utf8_lossy(&ended.stderr);
             let why = errors.lines().next().unwrap_or("the connection was lost");
-            return Err(std::io::Error::other(why));
+            return Err(io::Error::other(why));
         }
         Ok(String::from_utf8_lossy(&ended.stdout).into_owned())
     }

@@ -9,7 +9,7 @@ use windlass_model::encrypted_secrets;
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::{self, Model};
 use windlass_report::report::findings;
-use windlass_report::report::message::{Level, Message, Step, Text};
+use windlass_report::report::message::Text;
 
 use super::compose_file::{ComposeFile, list, literal, map};
 use super::copy::SourceStorage;
@@ -25,10 +25,9 @@ use super::{import, paths, placement, ports, site, stored, summary, wiring};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::remote_worker;
-use crate::setup::change::{RepoChange, roll_step};
+use crate::setup::change::RepoChange;
 use crate::setup::source_branch;
 use crate::setup::yaml_edit::{self, scalar};
-use crate::setup::{dns_records, git};
 
 pub fn run(session: &Checkout, files: &BuiltInFiles, args: &AppAddition) -> Result<()> {
     let change = RepoChange::open(session)?;

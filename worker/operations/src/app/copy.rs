@@ -2,22 +2,18 @@
 //! Git or Docker ignores, no credentials, and nothing behind a link that leaves the folder.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use windlass_model::model::DockerIgnore;
-use windlass_model::snapshot::{MAX_FILE_BYTES, MAX_TOTAL_BYTES, as_text};
+use windlass_model::snapshot::MAX_TOTAL_BYTES;
 use windlass_report::report::message::Text;
 
 use super::compose_file::{ComposeFile, context};
-use super::env_file::EnvFile;
 use super::folder::{
     TOO_LARGE, docker_ignore, ignored, is_credential, is_public_env_file, is_tracked, listed, read,
 };
 use super::git_source::GitContext;
-use super::sealing::{has_token, is_secret};
 use super::stored::{self, BuildSources};
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit;

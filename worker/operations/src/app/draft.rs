@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, Result, ensure};
-use windlass_model::encrypted_secrets;
 use windlass_model::model::compose_syntax::{expanded, variables_in};
 use windlass_model::yaml::Written;
 use windlass_report::report::message::Text;

@@ -1,20 +1,14 @@
 //! Lists and reads the files of an application's folder, and tells which may hold credentials.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::DockerIgnore;
-use windlass_model::snapshot::{MAX_FILE_BYTES, MAX_TOTAL_BYTES, as_text};
-use windlass_report::report::message::Text;
+use windlass_model::snapshot::{MAX_FILE_BYTES, as_text};
 
-use super::compose_file::{ComposeFile, context};
 use super::env_file::EnvFile;
-use super::git_source::GitContext;
 use super::sealing::{has_token, is_secret};
-use super::stored::{self, BuildSources};
 use crate::setup::git;
 
 pub(super) const TOO_LARGE: &str = "list what the image does not need in .dockerignore, or commit the sources in a Git repository of their own";

@@ -9,8 +9,7 @@ use windlass_model::yaml::Written;
 use windlass_report::report::message::Text;
 
 use super::compose_file::{
-    ComposeFile, EnvironmentEntry, context, flow, is_built, items, leaves, list, literal, map,
-    short_or,
+    ComposeFile, EnvironmentEntry, context, flow, is_built, items, leaves, list, literal, short_or,
 };
 use super::draft::StackDraft;
 use super::env_file::EnvFile;

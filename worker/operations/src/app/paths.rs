@@ -1,7 +1,7 @@
 //! Finds the files and folders that a Compose file refers to, and their places in the stack's folder.
 
 use std::collections::BTreeSet;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, variables_in};

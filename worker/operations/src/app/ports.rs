@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result};
 use windlass_model::model::Model;
 use windlass_model::yaml::Written;
 use windlass_report::report::message::Text;
 
-use super::compose_file::{ComposeFile, items, prefer};
+use super::compose_file::{ComposeFile, items};
 use super::dockerfile::tcp_port;
 use super::placement::services;
 

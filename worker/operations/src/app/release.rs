@@ -18,7 +18,6 @@ use super::git_source::GitContext;
 use super::names::{file_name, folder_of, is_dockerfile};
 use super::options::AppRelease;
 use super::paths::{self, PathUse, UsedPath};
-use super::source::AppSource;
 use super::stored::{self, BuildSources};
 use super::{image, placement, summary};
 use crate::checkout::Checkout;

@@ -26,6 +26,8 @@ pub(super) struct AppSource {
     pub(super) name: Option<Label>,
     /// The top of its checkout, or else the folder that was given.
     pub(super) root: PathBuf,
+    /// The application's own folder there.
+    pub(super) home: PathBuf,
     /// Where `root` was cloned from.
     pub(super) remote: Option<GitContext>,
     /// What `--file` could name, beginning with the file that was chosen.
@@ -79,6 +81,7 @@ impl AppSource {
             recipe: AppRecipe::Image(image.to_owned()),
             name: label(ImageName::parse(image).base),
             root: PathBuf::new(),
+            home: PathBuf::new(),
             remote: None,
             candidates: Vec::new(),
             is_tied: false,
@@ -141,6 +144,7 @@ impl AppSource {
         Ok(Self {
             recipe,
             name: label(file_name(home)),
+            home: home.to_owned(),
             root,
             remote,
             candidates,

@@ -70,6 +70,10 @@ impl ApplicationState {
             ApplicationHealth::Healthy => "healthy",
         };
         match &self.version {
+            // The node could run the application, but has none of its containers.
+            Some(version) if version == "-" && self.health == ApplicationHealth::Healthy => {
+                version.clone()
+            }
             Some(version) => format!("{version} {health}"),
             None => health.to_owned(),
         }

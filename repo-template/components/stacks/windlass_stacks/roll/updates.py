@@ -122,6 +122,8 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
     records.put("unverified", update.name, update.name, service.stack)
     if handover.replace(update, stacks):
         return _finish(update)
+    if update.previous and not service.starts_first and len(service.nodes) == 1:
+        progress.step(f"{service.stack}: {service.name} stops first, and is down until its new container is healthy")
     if method is Method.DRAIN_AND_REPLACE and update.node_name == node().name:
         instances.replace(service, update.name, update.is_new, lambda: _apply(update))
     else:

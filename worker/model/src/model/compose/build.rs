@@ -14,7 +14,7 @@ use crate::ids::Digest;
 use crate::yaml::{At, Written};
 
 /// Swarm tries to pull each tag before it uses the local image. Nothing can listen on this port.
-pub(super) const NO_REGISTRY: &str = "localhost:0";
+const NO_REGISTRY: &str = "localhost:0";
 
 const NETWORK: Unit<String> = Unit {
     parse: |text| {

@@ -1,5 +1,6 @@
 //! Reads a stack's Compose file from top to bottom.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::image_name::{ImageName, is_backend, is_proxy};
@@ -298,14 +299,20 @@ fn database(
     Some(name.value)
 }
 
+/// That of the image with the application's own code.
 fn version(services: &BTreeMap<String, Service>) -> String {
     let rank = |it: &&Service| {
         (
             matches!(it.kind, ServiceKind::Job | ServiceKind::Scheduled),
             is_backend(&it.image),
             is_proxy(&it.image) || is_proxy(&it.name),
+            Reverse(
+                services
+                    .values()
+                    .filter(|other| other.image == it.image)
+                    .count(),
+            ),
             it.kind != ServiceKind::Published,
-            !it.image.starts_with(build::NO_REGISTRY),
             it.name.line,
             it.name.column,
         )

@@ -2,22 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, bail};
-use windlass_model::model::compose_syntax::{ImageName, unportable};
+use anyhow::Result;
 use windlass_model::yaml::Written;
 
-use super::frameworks::{CodeFacts, Topic, code};
-use super::missing::MissingAnswer;
-use super::{Project, Proposal};
-use crate::app::compose_file::{context, items, leaves, prefer};
-use crate::app::dockerfile::{self, BuildStage, tcp_port};
+use super::Project;
+use super::frameworks::{CodeFacts, code};
+use crate::app::compose_file::{context, leaves, prefer};
+use crate::app::dockerfile::{self, BuildStage};
 use crate::app::folder::{listed, read_text};
-use crate::app::image::{is_backend, is_companion, is_proxy, is_tool};
+use crate::app::image::{is_companion, is_tool};
 use crate::app::names::{file_name, normalized};
-use crate::app::paths::{self, PathUse};
-use crate::app::ports;
 use crate::app::source::AppSource;
-use crate::app::words::{find, has_word, is_match};
 
 /// A service, with what its Dockerfile and its sources tell.
 pub(super) struct ServiceView {
@@ -61,7 +56,7 @@ impl ServiceView {
             recipe: PathBuf::new(),
             dockerfile: project.shown.clone(),
             stage: BuildStage::default(),
-            dir: source.root.clone(),
+            dir: source.home.clone(),
             files: Vec::new(),
             code: CodeFacts::default(),
             name,

@@ -1,24 +1,21 @@
 //! Finds the application among a project's services, and removes what the cluster does not need.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
 use windlass_model::model::compose_syntax::{ImageName, unportable};
-use windlass_model::yaml::Written;
 
-use super::frameworks::{CodeFacts, Topic, code};
-use super::missing::MissingAnswer;
+use super::frameworks::code;
 use super::service_view::ServiceView;
 use super::{Project, Proposal, site_port};
-use crate::app::compose_file::{context, items, leaves, prefer};
-use crate::app::dockerfile::{self, BuildStage, tcp_port};
+use crate::app::compose_file::{items, prefer};
 use crate::app::folder::{listed, read_text};
 use crate::app::image::is_background;
-use crate::app::image::{is_backend, is_companion, is_proxy, is_tool};
+use crate::app::image::{is_backend, is_companion, is_proxy};
 use crate::app::paths::{self, PathUse};
 use crate::app::ports;
 use crate::app::source::AppSource;
-use crate::app::words::{find, has_word, is_match};
+use crate::app::words::{has_word, is_match};
 
 /// Returns the application's main service.
 pub(super) fn choose(

@@ -1,24 +1,17 @@
 //! Finds the port that the site leads to.
 
-use std::path::{Path, PathBuf};
+use anyhow::{Result, bail};
 
-use anyhow::{Context as _, Result, bail};
-use windlass_model::model::compose_syntax::{ImageName, unportable};
-use windlass_model::yaml::Written;
-
-use super::frameworks::{CodeFacts, Topic, code};
+use super::frameworks::Topic;
 use super::missing::MissingAnswer;
 use super::service_view::ServiceView;
 use super::{Project, Proposal};
-use crate::app::compose_file::{context, items, leaves, prefer};
-use crate::app::dockerfile::{self, BuildStage, tcp_port};
-use crate::app::folder::{listed, read_text};
+use crate::app::compose_file::{items, prefer};
+use crate::app::dockerfile::tcp_port;
 use crate::app::image::is_background;
-use crate::app::image::{is_backend, is_companion, is_proxy, is_tool};
-use crate::app::paths::{self, PathUse};
+use crate::app::image::{is_backend, is_companion, is_proxy};
 use crate::app::ports;
-use crate::app::source::AppSource;
-use crate::app::words::{find, has_word, is_match};
+use crate::app::words::{find, has_word};
 
 const NOT_HTTP: [u16; 16] = [
     22, 25, 53, 143, 443, 465, 587, 993, 1025, 2222, 3306, 5432, 5672, 6379, 8443, 9229,

@@ -1,0 +1,6 @@
+production:
+  primary: &primary
+    adapter: postgresql
+  cache: *primary
+  queue: *primary
+  cable: *primary
