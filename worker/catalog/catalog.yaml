@@ -347,6 +347,11 @@ fixes:
     kind: data
     problem: a pull can fill every node's disk, and a registry's outage fails a build
     action: Roll this update out before you change an image.
+  - id: data-outside-volumes
+    components: [stacks]
+    after: "0.4.0"
+    kind: data
+    problem: a release discards databases and uploads that a container wrote outside its volumes
   - id: open-files
     components: [swarm]
     after: "0.4.0"

@@ -113,6 +113,11 @@ files:
   - { path: /etc/systemd/system/windlass-stacks-addresses.service, source: windlass-stacks-addresses.service }
   - { path: /etc/systemd/system/windlass-stacks-images.socket, template: images.socket.tera }
   - { path: /etc/systemd/system/windlass-stacks-images@.service, source: images.service }
+  # In a new swarm, the first node needs the others' sockets while their own actions are still deferred.
+  - path: /etc/systemd/system/docker.service.d/windlass-stacks.conf
+    content: |
+      [Unit]
+      Wants=windlass-stacks-images.socket
   - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
   - { path: /etc/windlass/stacks/node.json, template: node.json.tera }
   - { path: /etc/windlass/stacks/sites.json, template: sites.json.tera }
@@ -181,7 +186,7 @@ apply:
     when: /usr/local/lib/windlass/windlass_stacks/**
     run: python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_stacks
   # An older copy leaves these units running without files. Only a reload lets systemd load them again, and it asks for none.
-  - { when: /etc/systemd/system/windlass-stacks-*, run: systemctl daemon-reload }
+  - { when: [/etc/systemd/system/windlass-stacks-*, /etc/systemd/system/*/windlass-stacks.conf], run: systemctl daemon-reload }
   - when: /etc/systemd/system/windlass-stacks.service
     start: windlass-stacks
   - when:

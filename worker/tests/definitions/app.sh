@@ -157,6 +157,9 @@ source_folder() {
     files compose.yaml app/{Dockerfile,.dockerignore,.gitignore,new.js,'pages/[id] é.js'}
     refused 'built from a folder' release v2
     refused 'has no Dockerfile' release ./shop/pages
+    commit shop
+    release ./shop --pin
+    files compose.yaml
 }
 
 source_git() {
@@ -222,7 +225,7 @@ END
     add shop --node vps2
     files compose.yaml .env conf/app.ini
     compose '# Fotos für alle' '"9001:2283"   # behind the proxy' 9002:22 '# inline' 'x-node: vps2'
-    [ "$(grep -c x-node cluster/stacks/shop/compose.yaml)" = 2 ]
+    [ "$(grep -c x-node cluster/stacks/shop/compose.yaml)" = 1 ]
     has stacks/shop/.env '# Settings' 'DB_PASSWORD=${shop_db_password} # keep it long' DB_HOST=db
     has nodes/vps3.yaml swarm
     secret shop_db_password 'hunter$x #1'
@@ -259,7 +262,7 @@ services:
     environment: *env
 END
     echo MAILER=hunter | put shop/settings/live
-    refused '--generate' add shop/deploy/production.yml
+    refused '--generate' add shop/deploy/production.yml --no-guess
     add shop/deploy/production.yml --name shop --generate SECRET_KEY --database --migrate 'rake db:migrate' -e COLOUR=red --volume files:/files
     compose 'context: ./parent' 'pull_policy: build' 9001:3000 '${shop_db}' 'rake db:migrate' files:/files
     lacks :/app
@@ -307,11 +310,11 @@ refusal_of_bad_input() {
     refused 'film exceeds' add shop
     printf 'services:\n  a: { image: a, ports: ["81:81"], privileged: true }\n  b: { image: b, ports: ["82:82"] }\n' >shop/compose.yaml
     refused '--service b --port 82' add shop
-    refused 'compose.yaml:2' add shop --port 82 --database --service b
+    refused ': shop/compose.yaml:2' add shop --port 82 --database --service b
     printf 'services: { a: { build: "https://hunter@git.example.org/a.git#%040d" } }' 1 >shop/pinned.yaml
     refused 'login' add shop/pinned.yaml --port 80
     printf '\nPASSWORD=a$hunter\n' >shop/.env
-    refused '.env:2' add shop
+    refused '.env:2' add shop --service b
     echo 'PASSWORD="hunter' >shop/.env
     refused '.env:1' add shop
 }
@@ -367,8 +370,10 @@ END
     refused 'no application' windlass app release other 2
 }
 
-# shellcheck source=/dev/null
-. "$root/worker/tests/definitions/app_backups.sh"
+for cases in "$root"/worker/tests/definitions/app_*.sh; do
+    # shellcheck source=/dev/null
+    . "$cases"
+done
 new_cluster >/dev/null
 failed=0
 for case in $(compgen -A function "$2_" || echo "$2"); do

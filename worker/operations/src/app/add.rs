@@ -101,11 +101,16 @@ fn add(
     placement::add_components(session, files, &mut with_stacks, components(None))?;
     draft.copy.storage = SourceStorage::of(session.repo(), &with_stacks);
     draft.copy.exclude(session.repo());
+    draft.copy.root.clone_from(&source.root);
     let mut compose = compose_file(&mut draft, source, project)?;
     record_source(session, &draft, source, &mut compose)?;
     wiring::connect(&draft, &mut compose)?;
     let port = ports::publish(&proposal.site, &mut draft.notes, &mut compose, &before)?;
     site::write(&mut draft, &mut change, &before, port)?;
+    for further in &proposal.further_sites {
+        let port = ports::publish(&further.target, &mut draft.notes, &mut compose, &before)?;
+        site::write_further(&draft, &mut change, &before, further, port)?;
+    }
     write_registry(&mut draft, &mut change, &before, &compose)?;
 
     let server = write_database(&draft, &mut change, &compose)?;
@@ -182,7 +187,7 @@ fn compose_file(
             )
         }
         AppRecipe::Image(image) => {
-            draft.build_arguments()?;
+            draft.build_arguments("")?;
             wiring::generate(
                 draft,
                 &format!("image: {}", scalar(image)),
@@ -219,7 +224,7 @@ fn build(draft: &mut StackDraft<'_>, source: &AppSource, dir: &Path, file: &str)
             "The folder's .env was not read, because --env-file does not name it.",
         ));
     }
-    let (context, arguments) = (scalar(&literal(&context)), draft.build_arguments()?);
+    let (context, arguments) = (scalar(&literal(&context)), draft.build_arguments("")?);
     let mut keys = String::new();
     if file != "Dockerfile" {
         write!(keys, "\n    dockerfile: {}", scalar(&literal(file)))?;

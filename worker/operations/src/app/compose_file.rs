@@ -203,6 +203,15 @@ impl ComposeFile {
         Ok(())
     }
 
+    pub(super) fn depend(&mut self, name: &str, on: &str, condition: &str) -> Result<()> {
+        let service = self.service(name)?;
+        let others = dependencies(&service)
+            .into_iter()
+            .filter(|(other, _)| *other != on);
+        let all = others.chain([(on, format!("{{ condition: {condition} }}"))]);
+        self.set(name, "depends_on", &map(all))
+    }
+
     pub(super) fn remove_service(&mut self, removed: &str) -> Result<()> {
         self.edit(|text| yaml_edit::remove_key(text, &["services"], removed))?;
         for (name, service) in self.section("services") {

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
+use windlass_model::finding::Finding;
 use windlass_model::snapshot::MAX_TOTAL_BYTES;
 use windlass_report::report::message::Text;
 
@@ -52,11 +53,15 @@ impl SourceStorage {
 pub(super) struct FolderCopy {
     /// The clone of a Git URL, whose links must not lead to the owner's files.
     pub(super) confined_to: Option<PathBuf>,
+    /// The top of the application's checkout.
+    pub(super) root: PathBuf,
     pub(super) storage: SourceStorage,
     /// The stored contexts, by what the stack has in their place and by their Dockerfiles.
     pub(super) pins: BTreeMap<(String, String), GitContext>,
     /// Whether a context is in a Git checkout, and can be stored once it is committed.
     pub(super) is_from_git: bool,
+    /// About the Dockerfiles of stored sources, which `check` does not read.
+    pub(super) findings: Vec<Finding>,
     /// Whether sources were pinned or copied, and why.
     outcomes: Vec<Text>,
     /// Committed files that may hold credentials.
@@ -108,7 +113,11 @@ impl FolderCopy {
         if self.pins.contains_key(&key) {
             return Ok(true);
         }
-        let reason = match (stored::root_of(dir), self.storage.clone()) {
+        let reason = match (stored::root_of(&self.root), self.storage.clone()) {
+            (Some(root), _) if !dir.canonicalize()?.starts_with(&root) => Text::fill(
+                "{} is outside of the application's repository",
+                [dir.to_string_lossy()],
+            ),
             (None, _) => Text::from("their folder has no Git commit"),
             (Some(_), SourceStorage::Copied) => {
                 Text::told("the stack has a copy; `--pin` takes their commit instead")
@@ -148,6 +157,7 @@ impl FolderCopy {
         cluster: &Path,
         key: (String, String),
     ) -> Result<()> {
+        self.withheld.extend(sources.withheld.iter().cloned());
         let context = sources.store(cluster, &mut self.exposed)?;
         self.tell(match sources.edits() {
             Some(edits) => Text::from("The sources are copied to the branch windlass-sources with uncommitted edits: ").join(edits).ended(),

@@ -61,8 +61,8 @@ impl<'a> StackDraft<'a> {
             .collect()
     }
 
-    /// Those of `--build-arg`, and the variables that the Dockerfile declares.
-    pub(super) fn build_arguments(&mut self) -> Result<BTreeMap<String, String>> {
+    /// Those of `--build-arg`, and the variables that the Dockerfile declares. `written` is the Compose file.
+    pub(super) fn build_arguments(&mut self, written: &str) -> Result<BTreeMap<String, String>> {
         let given = self.args.build_arguments.iter();
         let mut all =
             BTreeMap::from_iter(given.map(|(name, value)| (name.clone(), literal(value))));
@@ -96,6 +96,9 @@ impl<'a> StackDraft<'a> {
                         .push(Text::fill("The build gets {} too.", [&name]));
                     all.insert(name, value.clone());
                     continue;
+                }
+                None if is_public && !written.contains(&name) => {
+                    "The build gets no value for {}: give it with -e, unless its default suits."
                 }
                 None => continue,
             };

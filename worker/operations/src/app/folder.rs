@@ -8,7 +8,7 @@ use windlass_model::model::DockerIgnore;
 use windlass_model::snapshot::{MAX_FILE_BYTES, as_text};
 
 use super::env_file::EnvFile;
-use super::sealing::{has_token, is_secret};
+use super::sealing::is_readable;
 use crate::setup::git;
 
 pub(super) const TOO_LARGE: &str = "list what the image does not need in .dockerignore, or commit the sources in a Git repository of their own";
@@ -98,7 +98,8 @@ pub(super) fn listed(dir: &Path) -> Result<Vec<String>> {
 pub(super) fn is_credential(path: &Path, bytes: &[u8]) -> bool {
     let has_telling_name = path.iter().filter_map(|part| part.to_str()).any(|name| {
         let ending = name.rsplit(['.', '-', '_']).next().unwrap_or(name);
-        let is_template = ["dist", "example", "sample", "template"].contains(&ending);
+        let is_template = ["dist", "example", "sample", "template"].contains(&ending)
+            || name.trim_start_matches('.') == "example.env";
         (name.starts_with(".env") || name.ends_with(".env")) && !is_template
             || name.split('.').any(|part| part == "env") && AFTER_ENV.contains(&ending)
             || CREDENTIALS.split(' ').any(|known| known == name)
@@ -119,10 +120,7 @@ pub(super) fn is_public_env_file(path: &Path, bytes: &[u8]) -> bool {
         .file_name()
         .is_some_and(|name| name.to_string_lossy().contains(".env"));
     is_env
-        && EnvFile::parse("", &String::from_utf8_lossy(bytes)).is_ok_and(|file| {
-            file.assignments()
-                .all(|(name, value)| !is_secret(name, value) && !has_token(value))
-        })
+        && EnvFile::parse("", &String::from_utf8_lossy(bytes)).is_ok_and(|file| is_readable(&file))
 }
 
 pub(super) fn is_tracked(file: &Path) -> bool {

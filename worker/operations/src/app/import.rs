@@ -62,6 +62,7 @@ pub(super) fn compose(
         } else {
             BTreeSet::new()
         };
+        readable.extend(draft.settings.keys().cloned());
         readable.extend(
             env.file
                 .assignments()
@@ -114,6 +115,7 @@ pub(super) fn compose(
         }
     }
     compose.set_contexts(&draft.copy.pinned(&compose))?;
+    draft.notes.dedup();
     note_overrides(draft, file);
     Ok(compose)
 }
@@ -202,7 +204,15 @@ fn seal_environment(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Re
 
 /// What a path needs beyond a copy.
 fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
-    let (user, shown) = (path.user.as_str(), path.from.display().to_string());
+    let (user, shown) = (
+        path.user.as_str(),
+        path.from
+            .strip_prefix(folder_of(Path::new(&compose.path)))
+            .map_or_else(
+                |_| path.to.clone(),
+                |inner| format!("./{}", inner.display()),
+            ),
+    );
     match &path.usage {
         PathUse::Context { .. } => build_here(compose, path)?,
         PathUse::Sources => {

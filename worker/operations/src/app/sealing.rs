@@ -125,6 +125,14 @@ impl StackSecrets {
     }
 }
 
+/// Whether sealing would leave the whole file as it is.
+pub(super) fn is_readable(file: &EnvFile) -> bool {
+    file.entries.iter().all(|entry| match &entry.assignment {
+        Some((name, value)) => is_harmless(name, value) && !is_password(name, value),
+        None => without_old_secret(&entry.text) == entry.text,
+    })
+}
+
 pub(super) fn is_secret(name: &str, value: &str) -> bool {
     is_password(name, value) || has_login(value)
 }
@@ -156,7 +164,7 @@ fn has_login(value: &str) -> bool {
 }
 
 /// Whether it has a long run of characters that is no word.
-pub(super) fn has_token(value: &str) -> bool {
+fn has_token(value: &str) -> bool {
     let mut runs = value.split(|c: char| !c.is_ascii_alphanumeric());
     runs.any(|run| run.len() >= 24 || run.len() >= 12 && run.contains(char::is_numeric))
 }

@@ -6,6 +6,7 @@ use windlass_report::report::message::Text;
 
 use super::compose_file::list;
 use super::draft::StackDraft;
+use super::proposal::FurtherSite;
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit::{self, scalar};
 
@@ -41,6 +42,46 @@ pub(super) fn write(
         !change.has(&file),
         "there is already a site {}: give another --name",
         draft.name
+    );
+    change.put(&file, text);
+    Ok(())
+}
+
+pub(super) fn write_further(
+    draft: &StackDraft<'_>,
+    change: &mut RepoChange,
+    model: &Model,
+    site: &FurtherSite,
+    port: u16,
+) -> Result<()> {
+    let hosts = draft
+        .args
+        .hosts
+        .iter()
+        .map(|host| scalar(&format!("{}{host}", site.subdomain)));
+    let hosts = list(hosts.take(if site.subdomain.is_empty() {
+        usize::MAX
+    } else {
+        1
+    }));
+    let mut text = format!(
+        "hosts: {hosts}\non: {{ stack: {} }}\nport: {port}\n",
+        scalar(&draft.name)
+    );
+    if let Some(path) = &site.path {
+        text += &format!("path: {path}\n");
+    } else {
+        text += "health: { status: [200, 302, 307, 401, 404] }   # an API may have no first page\n";
+        text.extend(model.cluster.acme.as_ref().map(|_| "tls: true\n"));
+    }
+    let file = format!(
+        "sites/{}-{}.yaml",
+        draft.name,
+        site.target.0.to_ascii_lowercase().replace(['_', '.'], "-")
+    );
+    ensure!(
+        !change.has(&file),
+        "there is already {file}: give another --name"
     );
     change.put(&file, text);
     Ok(())

@@ -1,5 +1,5 @@
 //! Stores a build's files from the application's commit as a Git tree in the cluster's repository.
-//! The tree has the submodules' files too, but no history and nothing outside the build's context.
+//! The tree has the submodules' files too, but no history and nothing that the build cannot read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -17,11 +17,14 @@ use windlass_report::report::message::Text;
 
 use super::folder::{docker_ignore, is_credential, is_public_env_file, listed, read_text};
 use super::git_source::GitContext;
-use super::names::normalized;
+use super::names::{file_name, is_yaml, normalized};
+use super::words::is_match;
 use super::{dockerfile, image};
 use crate::setup::git;
 use crate::shell_word::quoted;
 
+const LITERAL_PASSWORD: &str =
+    r#"(PASSWORD|PASS|SECRET|KEY|KEY_BASE|TOKEN)(: |=)["']?\w|://\w*:\w+@"#;
 const FILE: u32 = 0o100_644;
 const PROGRAM: u32 = 0o100_755;
 const LINK: u32 = 0o120_000;
@@ -40,10 +43,14 @@ pub(super) struct BuildSources {
     root: PathBuf,
     context: PathBuf,
     /// The Dockerfile and the files that name exclusions, which Docker always reads.
-    recipe: [PathBuf; 3],
+    recipe: Vec<PathBuf>,
     /// The files and folders that the build can read.
     read: Vec<PathBuf>,
     ignore: DockerIgnore,
+    /// What the stack has by itself: the Compose file, env files, secrets and data.
+    private: Vec<PathBuf>,
+    /// Uncommitted files that may hold credentials.
+    pub(super) withheld: Vec<String>,
     repositories: Vec<Repository>,
     committed: BTreeMap<PathBuf, CommittedFile>,
     uncommitted: BTreeSet<PathBuf>,
@@ -86,7 +93,13 @@ impl BuildSources {
         let own_ignore = normalized(&context.join(format!("{dockerfile}.dockerignore")));
         let mut sources = Self {
             root: root.to_owned(),
-            recipe: [file, own_ignore, context.join(".dockerignore")],
+            private: private
+                .iter()
+                .filter(|path| !context.starts_with(path))
+                .cloned()
+                .collect(),
+            withheld: Vec::new(),
+            recipe: vec![file, own_ignore, context.join(".dockerignore")],
             read,
             ignore: docker_ignore(dir, dockerfile)?.0,
             context,
@@ -94,23 +107,21 @@ impl BuildSources {
             committed: BTreeMap::new(),
             uncommitted: BTreeSet::new(),
         };
-        let targets = sources
-            .recipe
-            .iter()
-            .chain(&sources.read)
-            .filter_map(|path| path.canonicalize().ok());
-        sources.read.extend(Vec::from_iter(targets));
+        for paths in [&mut sources.recipe, &mut sources.read] {
+            let targets = Vec::from_iter(paths.iter().filter_map(|path| path.canonicalize().ok()));
+            paths.extend(targets);
+        }
         let mut edited = Vec::new();
         match root_of(root).filter(|top| top == root) {
             Some(_) => drop(sources.read_checkout(root, &mut edited)?),
             None => edited.extend(listed(root)?.iter().map(|path| root.join(path))),
         }
-        edited.retain(|path| {
-            let is_private = private
-                .iter()
-                .any(|other| path.starts_with(other) && !sources.context.starts_with(other));
-            sources.is_used(path) && !is_private && !sources.is_withheld(path)
-        });
+        edited.retain(|path| sources.is_used(path) && !sources.is_private(path));
+        let withheld = Vec::from_iter(edited.extract_if(.., |path| sources.is_withheld(path)));
+        sources.withheld = withheld
+            .iter()
+            .map(|path| sources.relative(path).display().to_string())
+            .collect();
         sources.uncommitted.extend(edited);
         Ok(sources)
     }
@@ -124,7 +135,10 @@ impl BuildSources {
         for IndexEntry { path, id, mode, .. } in index.iter() {
             let path = dir.join(OsStr::from_bytes(&path));
             if mode != SUBMODULE {
-                if self.is_within(&path) {
+                // Docker keeps a folder whose placeholder is excluded.
+                let is_placeholder =
+                    [".gitignore", ".gitkeep", ".keep"].contains(&file_name(&path));
+                if self.is_used(&path) || is_placeholder && self.is_within(&path) {
                     self.committed.insert(
                         path,
                         CommittedFile {
@@ -143,7 +157,7 @@ impl BuildSources {
             {
                 ensure!(
                     path.join(".git").exists(),
-                    "the submodule {} is not checked out: run `git submodule update --init --recursive` in {}, or list it in .dockerignore",
+                    "the submodule {} is not checked out: run `git submodule update --init --recursive` in {}, or list it in .dockerignore. For a Git URL, clone it first",
                     self.relative(&path).display(),
                     quoted(&self.root.to_string_lossy())
                 );
@@ -186,6 +200,10 @@ impl BuildSources {
             .strip_prefix(&self.context)
             .is_ok_and(|inner| self.ignore.excludes(&inner.to_string_lossy()));
         self.recipe.iter().any(|file| file == path) || self.is_within(path) && !is_ignored
+    }
+
+    fn is_private(&self, path: &Path) -> bool {
+        self.private.iter().any(|outer| path.starts_with(outer))
     }
 
     fn is_withheld(&self, edited: &Path) -> bool {
@@ -250,13 +268,17 @@ impl BuildSources {
                 self.relative(path),
             );
             let bytes = blob.content();
-            if is_credential(shown, bytes) && !is_public_env_file(path, bytes) {
-                if !self.is_used(path) {
-                    continue;
+            let is_suspect = match is_yaml(file_name(path)) {
+                true => {
+                    self.is_private(path)
+                        && is_match(LITERAL_PASSWORD, &String::from_utf8_lossy(bytes))
                 }
+                false => self.is_private(path) && !bytes.is_empty(),
+            };
+            if (is_suspect || is_credential(shown, bytes)) && !is_public_env_file(path, bytes) {
                 exposed.insert(shown.display().to_string());
             }
-            if bytes.starts_with(LFS_POINTER) && self.is_used(path) {
+            if bytes.starts_with(LFS_POINTER) {
                 let content = fs::read(path)?;
                 ensure!(
                     !content.starts_with(LFS_POINTER),

@@ -64,7 +64,7 @@ pub(super) fn generate(
     writeln!(text, "  {}:\n    <<: *app", scalar(web))?;
     let mut compose = ComposeFile::parse(&format!("stacks/{}/compose.yaml", draft.name), text)?;
     if draft.args.migrate.is_some() {
-        depend(&mut compose, web, "migrate", COMPLETED)?;
+        compose.depend(web, "migrate", COMPLETED)?;
     }
     for (name, _) in &volumes {
         declare_volume(&mut compose, name.as_str())?;
@@ -109,11 +109,11 @@ pub(super) fn extend(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> R
     compose.edit(|text| yaml_edit::add_map(text, ["services", "migrate"], &job))?;
     services
         .iter()
-        .try_for_each(|(name, _)| depend(compose, name, "migrate", COMPLETED))
+        .try_for_each(|(name, _)| compose.depend(name, "migrate", COMPLETED))
 }
 
 fn add_arguments(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
-    let added = draft.build_arguments()?;
+    let added = draft.build_arguments(&compose.text)?;
     for (name, service) in draft
         .application(compose)?
         .iter()
@@ -229,7 +229,7 @@ fn add_postgres(draft: &StackDraft<'_>, compose: &mut ComposeFile) -> Result<()>
         .ok()
         .map(|job| ("migrate".to_owned(), job));
     for (name, service) in draft.application(compose)?.into_iter().chain(job) {
-        depend(compose, &name, "db", "service_healthy")?;
+        compose.depend(&name, "db", "service_healthy")?;
         let first = items(&service, "networks").first().and_then(|node| {
             node.text()
                 .or_else(|| Some(node.entries().first()?.0.as_str()))
@@ -284,13 +284,4 @@ fn declare_volume(compose: &mut ComposeFile, name: &str) -> Result<()> {
         return Ok(());
     }
     compose.edit(|text| yaml_edit::set(text, &["volumes", name], "{}"))
-}
-
-fn depend(compose: &mut ComposeFile, name: &str, on: &str, condition: &str) -> Result<()> {
-    let service = compose.service(name)?;
-    let others = dependencies(&service)
-        .into_iter()
-        .filter(|(other, _)| *other != on);
-    let all = others.chain([(on, format!("{{ condition: {condition} }}"))]);
-    compose.set(name, "depends_on", &map(all))
 }

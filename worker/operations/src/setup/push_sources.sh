@@ -15,7 +15,10 @@ else
     done
     [ -n "$commits" ] || commits=$(git rev-parse --quiet --verify "refs/remotes/$remote/$(git branch --show-current)") || exit 0
 fi
+# A revert may return to any commit that the remote lacks so far.
 # shellcheck disable=SC2086 # One word for each commit.
+commits="$commits $(git rev-list --max-count=50 $commits --not "--remotes=$remote" -- ':/*compose.y*ml')"
+# shellcheck disable=SC2086
 trees=$(git grep --no-color -hoE 'tree://[0-9a-f]{40}' $commits -- ':/*compose.y*ml' | sed 's,.*/,,' | sort -u)
 [ -n "$trees" ] || exit 0
 
@@ -48,6 +51,7 @@ for _ in 1 2 3; do
     if [ -n "$parent" ]; then
         git cat-file -e "$parent" 2>/dev/null || git fetch --quiet $depth "$remote" "refs/heads/$branch"
         if has_all "$parent"; then exit 0; fi
+        if [ -n "$depth" ] && [ -n "$(available 2>&1 >/dev/null)" ]; then git fetch --quiet --depth=100 "$remote" "refs/heads/$branch"; fi
     elif [ -z "$heads" ] && git ls-remote --get-url "$remote" | grep -qE '^(https?://|(ssh://)?(git|gitea|forgejo)@)'; then
         # A forge makes the first branch that it gets the default one.
         echo "windlass: this repository is new, so run \`git push\` once more, for the applications' sources" >&2

@@ -168,7 +168,8 @@ impl ApplicationTable {
         let mut lines = vec![head];
         for (name, row) in &self.0 {
             let cells = columns.iter().map(|node| row.get(*node));
-            let cells = cells.map(|state| state.map(ApplicationState::words).unwrap_or_default());
+            let cells =
+                cells.map(|state| state.map_or_else(|| "-".to_owned(), ApplicationState::words));
             lines.push(std::iter::once(name.clone()).chain(cells).collect());
         }
         layout.grid(&lines)

@@ -14,6 +14,7 @@ use windlass_engine::plan::Plan;
 use windlass_model::ids::{NodeName, is_full_commit};
 use windlass_model::release::{Bundle, Release};
 
+const MOST_AT_ONCE: usize = 3;
 const SCRIPT: &str = include_str!("sources.sh");
 /// Each file of a release in this folder has the id of a tree that the node needs.
 const REQUESTS: &str = "/etc/windlass/sources/";
@@ -40,7 +41,11 @@ pub async fn deliver<N: NodeWriter>(
             });
         }
     }
-    join_all(deliveries).await;
+    // Each has an archive on this machine's disk.
+    while !deliveries.is_empty() {
+        let batch = deliveries.split_off(deliveries.len().saturating_sub(MOST_AT_ONCE));
+        join_all(batch).await;
+    }
 }
 
 fn requested(release: &Release) -> BTreeSet<&str> {

@@ -49,7 +49,7 @@ pub(super) enum Topic {
     Sqlite,
     /// An assignment that puts that file into `{folder}`.
     SqliteVariable,
-    /// A folder. `{package}` is the top folder of the file that tells of it.
+    /// A folder. `{package}` is the top folder of the file that tells of it, and `{base}` its `BASE_DIR`.
     Uploads,
     /// A variable that gets a random value.
     Key,
@@ -123,6 +123,18 @@ pub(super) fn code(path: &Path) -> String {
         .collect()
 }
 
+/// The `BASE_DIR` that a Python file computes from its own path: empty, or with a slash at its end.
+fn base_folder(path: &str, text: &str) -> String {
+    let levels = find(r"^BASE_DIR = (.*__file__.*)", text)
+        .map(|line| find_all(r"\.parent\b|dirname", &line, "").len());
+    let folder = levels
+        .filter(|levels| *levels > 0)
+        .and_then(|levels| Path::new(path).ancestors().nth(levels));
+    folder
+        .map(|folder| folder.join("").display().to_string())
+        .unwrap_or_default()
+}
+
 impl CodeFacts {
     pub(super) fn of(files: &[String], read: &dyn Fn(&str) -> String) -> Self {
         let (all, mut known) = (frameworks(), Self::default());
@@ -173,6 +185,7 @@ impl CodeFacts {
         for (topic, paths, text, value) in &framework.rules {
             for (path, file) in matching(paths) {
                 let value = value.replace("{package}", path.split('/').next().unwrap_or_default());
+                let value = value.replace("{base}", &base_folder(path, &read(file)));
                 let values = match text.strip_prefix('!') {
                     Some(absent) => {
                         Vec::from_iter((!is_match(absent, &read(file))).then_some(value))

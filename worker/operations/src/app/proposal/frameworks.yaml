@@ -15,9 +15,9 @@
     - [health, '\w+/urls\.py', '^urlpatterns = \[[^\]]*?^    path\(["'']admin/["''], admin\.site', /admin/login/]
     - [database, &django_settings '(.*/)?settings(\w*|/(base|common|prod\w*))\.py', 'backends\.(postgres|mysql)', $1]
     - [migration, manage.py, '', 'python {root}manage.py migrate --noinput']
-    - [sqlite, *django_settings, '["''](\w+)(["'']\s*[,/]\s*["'']|/)\w+\.sqlite3?["'']', $1]
+    - [sqlite, *django_settings, '["''](\w+)(["'']\s*[,/]\s*["'']|/)\w+\.sqlite3?["'']', '{base}$1']
     - [sqlite, *django_settings, 'backends\.sqlite3|sqlite://', .]
-    - [uploads, *django_settings, '^MEDIA_ROOT = .*BASE_DIR\s*[,/]\s*["'']([\w/]+)["'']', $1]
+    - [uploads, *django_settings, '^MEDIA_ROOT = .*BASE_DIR\s*[,/]\s*["'']([\w/]+)["''](\s*[,/]\s*["''](\w+)["''])?\)*$', '{base}$1/$3']
     - [uploads, *django_settings, '^MEDIA_ROOT = .*PROJECT_DIR\s*[,/]\s*["'']([\w/]+)["'']', '{package}/$1']
     - [uploads, *django_settings, '^MEDIA_ROOT = ["''](/[\w/]+)["'']', $1]
     - [key, *django_settings, '^\s*SECRET_KEY = [\w.]+[(\[]\s*["'']([A-Z_]+)["'']', $1]
@@ -99,7 +99,8 @@
     - [source_migration, 'prisma/migrations/migration_lock\.toml', '', npx prisma migrate deploy]
     - [sqlite, prisma/schema.prisma, '"sqlite"\s+url\s*= env', /data]
     - [sqlite_variable, prisma/schema.prisma, '"sqlite"\s+url\s*= env\("(\w+)', '${1}=file:{folder}/app.db']
-    - [sqlite, *node_main, '["''](\./)?([\w/]+)/\w+\.(sqlite3?|db)["'']', $2]
+    - [sqlite, '\w+\.[cm]?[jt]s', '(__dirname|cwd\(\)) ?[+,] ?["'']/?(\w+)(/|["''], ?["''])\w+\.(sqlite3?|db)["'']', $2]
+    - [sqlite, *node_main, '[(=:|?] ?["''](\./)?([\w/]+)/\w+\.(sqlite3?|db)["'']', $2]
     - [sqlite, package.json, '"(better-)?sqlite3":', .]
     - [uploads, *node_main, 'dest(ination)?: ["''](\./)?([\w/]+)["'']', $3]
 
@@ -110,5 +111,5 @@
   rules:
     - [database, &python_packages 'requirements(/\w+)?\.txt|pyproject\.toml|Pipfile', '(?i)(psycopg|asyncpg|mysql)', $1]
     - [variable, *python_packages, 'gunicorn|uvicorn', 'FORWARDED_ALLOW_IPS=*']
-    - [sqlite, '(\w+/)?(app|config|db|main|server)\.(go|py|rb)', '["''](\./)?([\w/]+)/\w+\.(sqlite3?|db)["'']', $2]
+    - [sqlite, '(\w+/)?(app|config|db|main|server)\.(go|py|rb)', '[(=] ?["''](\./)?([\w/]+)/\w+\.(sqlite3?|db)["'']', $2]
     - [uploads, '((\w+/)?uploads)/\.(git)?(keep|ignore)', '', $1]

@@ -1,6 +1,7 @@
 //! Reads an application's files, and completes the options of `app add` with what they tell.
 
 pub(super) mod frameworks;
+mod further_sites;
 mod health;
 pub(super) mod missing;
 mod project;
@@ -23,6 +24,7 @@ use super::options::AppAddition;
 use super::sealing::StackSecrets;
 use super::source::AppSource;
 use frameworks::Topic;
+pub(super) use further_sites::FurtherSite;
 use missing::MissingAnswer;
 pub(super) use project::Project;
 
@@ -39,6 +41,7 @@ pub(super) struct Proposal {
     pub(super) secrets: StackSecrets,
     /// The service and the container's port.
     pub(super) site: (String, u16),
+    pub(super) further_sites: Vec<FurtherSite>,
     /// The services that run the application's image, the main one first.
     pub(super) application: Vec<String>,
     /// Empty for 200 alone.
@@ -93,6 +96,7 @@ pub(super) fn make(
     variables::complete(&mut project, &application, &mut proposal)?;
     settings::pass_dotenv(&mut project, &application, &mut proposal)?;
     if proposal.args.guesses {
+        services::await_backends(&mut project, &proposal)?;
         storage::propose(&project, &application, cluster, &mut proposal);
         settings::propose(&project, &application, &mut proposal);
     }

@@ -7,15 +7,15 @@ use windlass_model::model::compose_syntax::{ImageName, unportable};
 
 use super::frameworks::code;
 use super::service_view::ServiceView;
-use super::{Project, Proposal, site_port};
-use crate::app::compose_file::{items, prefer};
+use super::{Project, Proposal, further_sites, site_port};
+use crate::app::compose_file::{dependencies, items, prefer};
 use crate::app::folder::{listed, read_text};
 use crate::app::image::is_background;
 use crate::app::image::{is_backend, is_companion, is_proxy};
 use crate::app::paths::{self, PathUse};
 use crate::app::ports;
 use crate::app::source::AppSource;
-use crate::app::words::{has_word, is_match};
+use crate::app::words::is_match;
 
 /// Returns the application's main service.
 pub(super) fn choose(
@@ -47,6 +47,7 @@ pub(super) fn choose(
         }
     }
     site_port::choose(project, &views, &routes, proposal)?;
+    further_sites::propose(project, &views, &routes, proposal);
     remove_alternatives(project, &mut views, proposal)?;
     for view in views.iter().filter(|view| view.is_built) {
         check_build(view, proposal)?;
@@ -90,6 +91,29 @@ pub(super) fn choose(
             .insert(1, ["framework".to_owned(), framework, marker]);
     }
     Ok(main)
+}
+
+/// Compose starts all services at once, but a stack one at a time.
+pub(super) fn await_backends(project: &mut Project, proposal: &Proposal) -> Result<()> {
+    for backend in project.backends.clone().keys() {
+        for name in proposal.application.iter().filter(|name| *name != backend) {
+            let keys = project.compose.service(name)?;
+            let is_used = project
+                .environment(&keys)
+                .values()
+                .any(|value| value.split([':', '/', '@']).any(|part| part == backend));
+            let is_independent = dependencies(&project.compose.service(backend)?).is_empty();
+            if is_used
+                && is_independent
+                && dependencies(&keys)
+                    .iter()
+                    .all(|(other, _)| other != backend)
+            {
+                project.compose.depend(name, backend, "service_started")?;
+            }
+        }
+    }
+    Ok(())
 }
 
 fn check_build(view: &ServiceView, proposal: &mut Proposal) -> Result<()> {
@@ -162,8 +186,13 @@ fn remove_proxy(
         );
     }
     let name = proxy.name.clone();
-    let is_unneeded =
-        |view: &ServiceView| view.name == name || has_word("certbot acme letsencrypt", &view.base);
+    let is_unneeded = |view: &ServiceView| {
+        view.name == name
+            || is_match(
+                r"^(certbot|acme\.sh|acme-companion|letsencrypt-.*companion)$",
+                ImageName::parse(&view.base).base,
+            )
+    };
     if routes.contains("fastcgi")
         || views
             .iter()
@@ -173,10 +202,10 @@ fn remove_proxy(
         return Ok(String::new());
     }
     if is_match(
-        r"\b(alias|file_server|try_files|basic_?auth|auth_basic|forward_auth)\b",
+        r"\b(alias|file_server|try_files|root|deny|internal|remote_ip|ssl_verify_client|(?i:\w*auth\w*|ip(allow|white)list))\b",
         &routes,
     ) {
-        proposal.warn("{} also served files or asked for a login, which nothing does now. To keep it, remove its HTTPS and its port 443.", [&name]);
+        proposal.warn("{} also served files or restricted access, which nothing does now. To keep it, remove its HTTPS and its port 443.", [&name]);
     }
     for view in views.extract_if(.., |view| is_unneeded(view)) {
         project.compose.remove_service(&view.name)?;

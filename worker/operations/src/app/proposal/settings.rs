@@ -16,7 +16,7 @@ use crate::app::compose_file::literal;
 use crate::app::folder::{docker_ignore, read_text};
 use crate::app::names::file_name;
 use crate::app::paths;
-use crate::app::words::{find, find_all, has_word};
+use crate::app::words::{find, find_all, has_word, is_match};
 
 /// The variables that the application gets from the project's files, its image and the options.
 pub(super) fn received(project: &Project, application: &ServiceView) -> BTreeMap<String, String> {
@@ -35,6 +35,14 @@ pub(super) fn received(project: &Project, application: &ServiceView) -> BTreeMap
     );
     all.extend(project.given.clone());
     all
+}
+
+/// Whether the files name a server on a developer's own computer.
+pub(super) fn is_local_server(project: &Project, name: &str, value: &str) -> bool {
+    let is_server = is_match(r"^(DATABASE|DB|MYSQL|POSTGRES|REDIS)_(HOST|URL)$", name);
+    is_server
+        && !project.given.contains_key(name)
+        && is_match(r"(^|[/@])(localhost|127\.0\.0\.1)\b", value)
 }
 
 /// The variables that the code reads or the samples list, each with its file.
@@ -74,6 +82,13 @@ pub(super) fn read(project: &Project, application: &ServiceView) -> BTreeMap<Str
 }
 
 pub(super) fn propose(project: &Project, application: &ServiceView, proposal: &mut Proposal) {
+    for (name, value) in received(project, application) {
+        if is_local_server(project, &name, &value)
+            && !proposal.database_settings.contains_key(&name)
+        {
+            proposal.warn("{} names localhost, which is the container itself. If it is used, give the server's address with -e.", [name]);
+        }
+    }
     let (mut received, code) = (
         BTreeSet::from_iter(received(project, application).into_keys()),
         &application.code,

@@ -90,7 +90,7 @@ fn guessed_port(view: &ServiceView, project: &Project) -> Option<(u16, String)> 
 }
 
 /// The port to which the removed proxy, or one outside the project, led.
-fn routed_port(project: &Project, view: &ServiceView, routes: &str) -> Option<u16> {
+pub(super) fn routed_port(project: &Project, view: &ServiceView, routes: &str) -> Option<u16> {
     let by_name = find(
         &format!(r"[\s/]{}:(\d+)", regex::escape(&view.name)),
         routes,
@@ -234,15 +234,6 @@ pub(super) fn choose(
             format!("{port} of {}", service.name),
             if wanted.is_some() { "--port" } else { source },
         );
-        for view in views
-            .iter()
-            .filter(|view| view.name != service.name && !view.is_tool())
-        {
-            if let Some(port) = routed_port(project, view, routes) {
-                let words = "A proxy also led to port {} of {}, which visitors cannot reach yet. Give it `ports`, and a site with its host or path.";
-                proposal.warn(words, [&port.to_string(), &view.name]);
-            }
-        }
     }
     Ok(())
 }

@@ -21,10 +21,11 @@ pub(super) fn propose(
     cluster: &ClusterTraits,
     proposal: &mut Proposal,
 ) {
-    let (received, read) = (
+    let (mut received, read) = (
         settings::received(project, application),
         settings::read(project, application),
     );
+    received.retain(|name, value| !settings::is_local_server(project, name, value));
     let has_container = project
         .backends
         .values()
@@ -37,6 +38,7 @@ pub(super) fn propose(
     let is_chosen = has_container
         || has_external
         || received.contains_key("DATABASE_URL")
+        || project.compose.service("db").is_ok()
         || proposal.args.wants_no_database;
     if proposal.args.database.is_some() {
         describe_database(application, &read, &received, "--database", proposal);
@@ -262,6 +264,15 @@ fn keep(
         return None;
     }
     let name = label(&fact.value)?.to_string();
+    if files
+        .iter()
+        .any(|file| !file_name(Path::new(file)).starts_with('.'))
+    {
+        proposal.warn(
+            "The volume at {} hides the files that later releases have there.",
+            [folder.to_string_lossy()],
+        );
+    }
     let is_taken = compose
         .section("volumes")
         .iter()

@@ -8,7 +8,9 @@ use crate::app::words::{find, has_word, is_match};
 const FOREIGN: &str = "ACCESS API AWS AZURE CAPTCHA CLERK CLIENT CONSUMER EMAIL GITHUB GOOGLE HCAPTCHA IMAP LDAP LICENSE MAIL \
     MAILGUN MASTER MINIO OAUTH OIDC PRIVATE PUBLIC PUSHER RECAPTCHA S3 SENTRY SLACK SMTP STRIPE TURNSTILE TWILIO VAPID WEBHOOK";
 const OWN_KEY: &str = r"^(SECRET_KEY(_BASE)?|APP_KEY|SECRET|(AUTH|BETTER_AUTH|COOKIE|JWT|NEXTAUTH|PAYLOAD|SESSION|UTILS)_SECRET(_KEY)?)$";
-const PLACEHOLDER: &str = r"(?i)change.?(me|this|it)|replace|fix.?me|insecure|placeholder|example|dummy|generate|random|secret|passw(or)?d|please|^your|^todo|^<.*>$|^(-+|x+|\.+|\*+|1234\d*|admin|dev|foo|guest|mysql|pass|postgres|root|test)$";
+/// Words that an owner's own passphrase may have too.
+pub(super) const WEAK: &str = "(?i)example|random|secret|passw(or)?d";
+const PLACEHOLDER: &str = r"(?i)change.?(me|this|it)|replace|fix.?me|insecure|placeholder|dummy|generate|please|^your|^todo|^<.*>$|^(-+|x+|\.+|\*+|1234\d*|admin|dev|foo|guest|mysql|pass|password|secret|postgres|root|test)$";
 const LOCAL_HOST: &str = r"(\.?localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\]|([\w-]*\.)*(example\.(com|org|net)|(your|my)-?domain\.\w+))";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +54,7 @@ pub(super) fn role(name: &str, stack: &str) -> VariableRole {
             _ => VariableRole::Password,
         }
     } else if is(
-        "^(PUBLIC_)?(APP_|BASE_|BETTER_AUTH_|EXTERNAL_|NEXTAUTH_|ROOT_|SITE_)?URL$|^(SITE_ROOT|ORIGIN)$|TRUSTED_ORIGINS$",
+        "^(PUBLIC_)?(APP_|BASE_|BETTER_AUTH_|EXTERNAL_|NEXTAUTH_|ROOT_|SITE_)?URL$|^(SITE_ROOT|ORIGIN|FRONTEND_(HOST|URL))$|TRUSTED_ORIGINS$",
     ) {
         VariableRole::PublicUrl
     } else if is("^(DEFAULT_|PUBLIC_|SITE_)?DOMAIN(_NAME)?$|^PHX_HOST$") {

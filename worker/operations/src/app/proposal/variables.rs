@@ -36,8 +36,8 @@ pub(super) struct ValueReview<'a> {
     of_backends: BTreeSet<String>,
     /// The application's ports on a developer's computer.
     local_ports: Vec<u16>,
-    /// References to generated secrets. Values that were equal stay equal.
-    replaced: BTreeMap<(VariableRole, bool, String), String>,
+    /// References to generated secrets. Passwords that were equal stay equal.
+    replaced: BTreeMap<(VariableRole, String), String>,
 }
 
 /// The Compose file's variables without a value, each with its default.
@@ -149,7 +149,10 @@ pub(super) fn complete(
             .any(|sign| project.compose.text.contains(&format!("${{{name}{sign}")));
         let role = review.role(&name);
         let value = match &default {
-            None if matches!(role, VariableRole::Login | VariableRole::OtherKey) => {
+            None if role == VariableRole::Login
+                || role == VariableRole::OtherKey
+                    && has_word("ENCRYPTION JWT SALT SESSION", &name) =>
+            {
                 Some(review.generate(&name, "", &project.shown))
             }
             Some(empty) if empty.is_empty() && role == VariableRole::Password => None,
@@ -277,7 +280,11 @@ impl<'a> ValueReview<'a> {
             return Some(value.replacen(&format!(":{password}@"), &format!(":{new}@"), 1));
         }
         let is_set = is_password("PASSWORD", value) && value != "null";
-        let is_weak = is_set && (origin == ValueOrigin::Published || values::is_placeholder(value));
+        let is_suspect = is_match(values::WEAK, value) && !value.starts_with('/');
+        let is_weak = is_set
+            && (origin == ValueOrigin::Published
+                || values::is_placeholder(value)
+                || is_suspect && origin == ValueOrigin::Tracked);
         match self.role(name) {
             VariableRole::OwnKey if value.is_empty() => {
                 return Some(self.generate(name, value, file));
@@ -295,14 +302,15 @@ impl<'a> ValueReview<'a> {
             VariableRole::Password if is_set => {
                 return self.better_password(name, value, origin, file);
             }
+            VariableRole::Login if value.is_empty() && name.contains("SUPERUSER") => self.proposal.warn("{} in {} is empty, so nobody may be able to log in. Give `--generate {}`, and the user's name with -e.", [name, file, name]),
             VariableRole::ForeignSecret if is_weak => self.proposal.warn(
                 "{} in {} is a placeholder. If you use it, give `--secret {}`.",
                 [name, file, name],
             ),
             VariableRole::OwnKey | VariableRole::Login
-                if is_set && origin == ValueOrigin::Tracked =>
+                if is_set && (is_suspect || origin == ValueOrigin::Tracked) =>
             {
-                self.proposal.warn("Whoever can read the application's repository knows {} from {}. For a new value, give `--generate {}`.", [name, file, name]);
+                self.proposal.warn("{} in {} is committed or easy to guess. For a new value, give `--generate {}`.", [name, file, name]);
             }
             _ => {}
         }
@@ -320,7 +328,9 @@ impl<'a> ValueReview<'a> {
     ) -> Option<String> {
         let is_shared = self.shared.contains(value);
         // Its other uses are in other files, so only the value itself may decide.
-        let is_weak = values::is_placeholder(value) || self.guessable.contains(value);
+        let is_weak = values::is_placeholder(value)
+            || is_match(values::WEAK, value)
+            || self.guessable.contains(value);
         if is_weak && (is_shared || name.contains("ROOT") && self.of_backends.contains(name)) {
             return Some(self.generate(name, value, file));
         }
@@ -414,17 +424,28 @@ impl<'a> ValueReview<'a> {
         // Laravel's key and those of AES must have 32 characters.
         let is_long =
             role == VariableRole::OwnKey && name != "APP_KEY" && !name.contains("ENCRYPTION");
-        let identity = (
-            role,
-            is_long,
-            if old.is_empty() { name } else { old }.to_owned(),
-        );
+        // `JWT_SECRET` and `API_JWT_SECRET` are one key, but `JWT_REFRESH_SECRET` is another.
+        let identity = match role {
+            VariableRole::Password if !old.is_empty() => old.to_owned(),
+            VariableRole::OwnKey if !old.is_empty() => {
+                name.rsplit('_').take(2).chain([old]).collect()
+            }
+            _ => name.to_owned(),
+        };
+        if self.role(name) == VariableRole::OtherKey
+            && !has_word("COOKIE ENCRYPTION JWT SALT SESSION", name)
+        {
+            self.proposal.warn(
+                "{} was generated. If another service issues it, give `--secret {}`.",
+                [name, name],
+            );
+        }
         let subject = name
             .strip_suffix("_URL")
             .map_or_else(|| name.to_owned(), |start| format!("{start}_PASSWORD"));
         let secret = self
             .replaced
-            .entry(identity)
+            .entry((role, identity))
             .or_insert_with(|| self.proposal.secrets.generate(&subject, is_long))
             .clone();
         self.proposal.row(

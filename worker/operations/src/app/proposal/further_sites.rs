@@ -1,0 +1,57 @@
+//! Takes over the routes that a project's proxy had besides the main one.
+
+use super::service_view::ServiceView;
+use super::site_port::routed_port;
+use super::{Project, Proposal};
+use crate::app::words::{find, is_match};
+
+pub(in crate::app) struct FurtherSite {
+    /// The service and the container's port.
+    pub(in crate::app) target: (String, u16),
+    /// What precedes the main site's host, such as `api.`.
+    pub(in crate::app) subdomain: String,
+    pub(in crate::app) path: Option<String>,
+}
+
+/// `routes` is the configuration of the proxy that was removed.
+pub(super) fn propose(
+    project: &Project,
+    views: &[ServiceView],
+    routes: &str,
+    proposal: &mut Proposal,
+) {
+    for view in views.iter().filter(|view| !view.is_tool()) {
+        let Some(port) =
+            routed_port(project, view, routes).filter(|_| view.name != proposal.site.0)
+        else {
+            continue;
+        };
+        // Any other route may be private, so only these two are opened by a guess.
+        let labels = view.line(project, "labels").unwrap_or_default();
+        let subdomain = find(r"Host\(`(api\.)", &labels)
+            .filter(|_| !is_match("(?i)auth|allowlist|whitelist", &labels));
+        let path = find(r"PathPrefix\(`(/media)/?`", routes)
+            .filter(|_| view.base.contains("nginx") && !is_match("(?i)auth", routes));
+        if proposal.args.guesses && (subdomain.is_some() || path.is_some()) {
+            let subdomain = subdomain.unwrap_or_default();
+            let place = format!(
+                "{subdomain}{}{}",
+                proposal.host(),
+                path.as_deref().unwrap_or_default()
+            );
+            proposal.row(
+                "further site",
+                format!("{place} at {port} of {}", view.name),
+                "the proxy's settings",
+            );
+            proposal.further_sites.push(FurtherSite {
+                target: (view.name.clone(), port),
+                subdomain,
+                path,
+            });
+        } else {
+            let words = "A proxy also led to port {} of {}, which visitors cannot reach yet. Give it `ports`, and a site with its host or path.";
+            proposal.warn(words, [&port.to_string(), &view.name]);
+        }
+    }
+}
