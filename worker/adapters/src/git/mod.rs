@@ -6,6 +6,7 @@ pub mod built_in;
 pub mod checkout;
 mod conflict;
 mod credit;
+pub mod earlier_files;
 mod known_hosts;
 pub mod libgit2;
 pub mod merge;

@@ -1,16 +1,20 @@
 //! A cluster's mirror for async callers: one use at a time, on threads that may block, with retries
 //! while the remote is unreachable.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use backon::{ExponentialBuilder, Retryable as _};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
 use windlass_model::snapshot::Snapshot;
 
 use super::GitError;
 use super::credit::{self, Credited};
+use super::earlier_files::{self, EarlierFiles};
 use super::merge::Merged;
 use super::mirror::{BranchMove, Mirror};
 
@@ -20,12 +24,14 @@ const FIRST_WAIT: Duration = Duration::from_secs(1);
 /// Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct GitSource {
+    dir: PathBuf,
     mirror: Arc<Mutex<Mirror>>,
 }
 
 impl GitSource {
     pub fn new(mirror: Mirror) -> Self {
         Self {
+            dir: mirror.dir().to_owned(),
             mirror: Arc::new(Mutex::new(mirror)),
         }
     }
@@ -50,10 +56,11 @@ impl GitSource {
         fetch.retry(waits()).when(is_away).await
     }
 
+    /// The commit as it is rolled out, which may be without an application's failed release.
     pub async fn snapshot(&self, commit: &str) -> Result<Snapshot, GitError> {
-        let commit = commit.to_owned();
-        self.with_mirror(move |mirror| mirror.snapshot(&commit))
-            .await
+        let written = self.written_snapshot(commit).await?;
+        let files = self.note(&written.commit);
+        self.with_earlier(written, files).await
     }
 
     pub async fn verify(&self, commit: &str) -> Result<(), GitError> {
@@ -102,8 +109,39 @@ impl GitSource {
 
 #[easy_ext::ext(GitSourceExt)]
 impl GitSource {
-    pub async fn mirror_dir(&self) -> PathBuf {
-        self.mirror.lock().await.dir().to_owned()
+    pub async fn written_snapshot(&self, commit: &str) -> Result<Snapshot, GitError> {
+        let commit = commit.to_owned();
+        self.with_mirror(move |mirror| mirror.snapshot(&commit))
+            .await
+    }
+
+    pub async fn with_earlier(
+        &self,
+        snapshot: Snapshot,
+        files: EarlierFiles,
+    ) -> Result<Snapshot, GitError> {
+        let mut snapshot = snapshot;
+        for commit in BTreeSet::from_iter(files.values()) {
+            let mut earlier = self.written_snapshot(commit).await?;
+            for (path, _) in files.iter().filter(|(_, other)| *other == commit) {
+                snapshot.entries.remove(path);
+                snapshot.entries.extend(earlier.entries.remove_entry(path));
+            }
+        }
+        Ok(snapshot)
+    }
+
+    /// The note with a commit's id as its name has that commit's `EarlierFiles`.
+    pub fn note<T: DeserializeOwned + Default>(&self, name: &str) -> T {
+        earlier_files::read(&self.dir, name)
+    }
+
+    pub fn write_note(&self, name: &str, value: &impl Serialize) -> std::io::Result<()> {
+        earlier_files::write(&self.dir, name, value)
+    }
+
+    pub fn mirror_dir(&self) -> PathBuf {
+        self.dir.clone()
     }
 
     pub async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {

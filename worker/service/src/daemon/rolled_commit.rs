@@ -1,18 +1,23 @@
 //! Loads the commit that is rolled out once, for all tasks that work between rolls. It reads only
 //! the database and the mirror, so it works while the Git server and the broker are down.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
 use tokio::sync::watch;
+use windlass_adapters::git::earlier_files::EarlierFiles;
+use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_model::model::{self, Model};
 use windlass_render::component::{self, Components};
+use windlass_report::report::message::Text;
 
 use super::deploy_handler::{DeployHandler, RolledOut};
 use crate::deploy::fleet::SshFleet;
 use crate::periodic::PeriodicTask;
+use crate::roll::application_code;
 
 /// For what other workers have rolled out.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -22,6 +27,7 @@ pub(super) struct LoadedCommit {
     pub(super) id: String,
     /// `None` if this program cannot parse the definitions.
     pub(super) model: Option<Arc<Model>>,
+    code: Arc<BTreeMap<String, Text>>,
     pub(super) components: Arc<Components>,
     /// When this worker last saw a roll or sweep of it succeed. The epoch until then, because
     /// another worker may have rolled out a later commit.
@@ -37,11 +43,20 @@ impl LoadedCommit {
         id: String,
     ) -> anyhow::Result<Self> {
         let snapshot = deployer.reconciler.pipeline.source.snapshot(&id).await?;
-        let loading = tokio::task::spawn_blocking(move || Self {
-            id,
-            model: model::load(&snapshot).model,
-            components: Arc::new(component::load(&snapshot).0),
-            confirmed: Timestamp::UNIX_EPOCH,
+        let loading = tokio::task::spawn_blocking(move || {
+            let model = model::load(&snapshot).model;
+            Self {
+                id,
+                code: Arc::new(
+                    model
+                        .iter()
+                        .flat_map(|model| application_code::of_stacks(model, &snapshot))
+                        .collect(),
+                ),
+                model,
+                components: Arc::new(component::load(&snapshot).0),
+                confirmed: Timestamp::UNIX_EPOCH,
+            }
         });
         Ok(loading.await?)
     }
@@ -51,12 +66,15 @@ pub(super) struct RolledCommitTask {
     deployer: Arc<DeployHandler<SshFleet>>,
     rolled_out: watch::Receiver<Option<RolledOut>>,
     sender: watch::Sender<Option<LoadedCommit>>,
+    /// What the loaded commit lacks. A retry changes it without a new commit.
+    left_out: EarlierFiles,
 }
 
 impl RolledCommitTask {
     pub(super) fn new(deployer: Arc<DeployHandler<SshFleet>>) -> (Self, RolledCommit) {
         let (sender, receiver) = watch::channel(None);
         let task = Self {
+            left_out: EarlierFiles::new(),
             rolled_out: deployer.rolled_out.subscribe(),
             deployer,
             sender,
@@ -75,7 +93,13 @@ impl PeriodicTask for RolledCommitTask {
             return Ok(INTERVAL);
         };
         let ended = report.filter(|it| it.commit == id).map(|it| it.ended);
-        let known = self.sender.borrow().clone().filter(|it| it.id == id);
+        reconciler.failed_releases().await?;
+        let left_out = reconciler.pipeline.source.note(&id);
+        let known = self
+            .sender
+            .borrow()
+            .clone()
+            .filter(|it| it.id == id && self.left_out == left_out);
         let mut commit = match known {
             Some(known) if ended.is_none_or(|at| at == known.confirmed) => return Ok(INTERVAL),
             Some(known) => known,
@@ -84,6 +108,11 @@ impl PeriodicTask for RolledCommitTask {
                 .context("cannot read the commit that was rolled out yet")?,
         };
         commit.confirmed = ended.unwrap_or(commit.confirmed);
+        self.left_out = left_out;
+        let surveys = reconciler.roller.live.surveys();
+        surveys.change_with_details(&reconciler.cluster, |_, details| {
+            details.code = Arc::clone(&commit.code)
+        });
         self.sender.send_replace(Some(commit));
         Ok(INTERVAL)
     }

@@ -6,6 +6,7 @@ pub mod active_roll;
 pub mod branch_monitor;
 pub mod distributed_roll;
 pub mod drift;
+pub(crate) mod failed_releases;
 pub mod fleet;
 pub(crate) mod hold;
 pub mod moved_nodes;

@@ -3,8 +3,10 @@
 //! the plan is complete.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use jiff::Timestamp;
+use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
 use windlass_adapters::store::accepted::Acceptance;
@@ -18,11 +20,13 @@ use windlass_model::codes::plan as plan_codes;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::ClusterName;
 use windlass_model::model::Model;
+use windlass_model::snapshot::Snapshot;
 
 use super::abandoned_roll::overtake;
 use super::active_roll::SharedRolls;
 use super::distributed_roll::Turns;
 use super::drift::{self, DriftStatus};
+use super::failed_releases::FailedReleases;
 use super::fleet::Fleet;
 use super::report::Reports;
 use super::restore_certificates::take_certificates;
@@ -36,6 +40,7 @@ use crate::acme::OrderJournal;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::{EventError, of_git};
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
+use crate::roll::cluster_survey::SurveyCacheExt as _;
 use crate::roll::{Probes, ProbesExt as _, RollPermit, observe, rolling_task};
 
 pub use super::results::EventResult;
@@ -73,6 +78,7 @@ impl<F: Fleet> Reconciler<F> {
         let result = self.reconcile(&permit, event).await?;
         let begun = (event.kind.word(), started);
         let mut result = self.reports().store_result(result, event, begun).await?;
+        self.failed_releases().await?;
         if !self.sharing.is_shared() && self.roller.stop.is_cancelled() {
             // No other worker could continue, and this one checks the branch when it starts again.
             result.then = None;
@@ -80,10 +86,27 @@ impl<F: Fleet> Reconciler<F> {
         Ok(result)
     }
 
+    /// Also shows the list in the cluster's status.
+    pub(crate) async fn failed_releases(&self) -> anyhow::Result<Arc<FailedReleases>> {
+        let (cluster, surveys) = (&self.cluster, self.roller.live.surveys());
+        let failed = Box::pin(FailedReleases::current(
+            &self.pipeline.source,
+            &self.store,
+            cluster,
+        ))
+        .await?;
+        if surveys.with_details(cluster).1.failed.releases != failed.releases {
+            surveys.change_with_details(cluster, |_, details| details.failed = Arc::clone(&failed));
+        }
+        Ok(failed)
+    }
+
     /// Resumes an unfinished roll when the worker starts.
     pub async fn recover(&self) -> Result<(), EventError> {
         let permit = self.roller.permit(&self.cluster)?;
-        self.resume(&permit).await
+        self.resume(&permit).await?;
+        self.failed_releases().await?;
+        Ok(())
     }
 
     /// Checks whether the nodes match the newest commit. Changes nothing.
@@ -159,7 +182,11 @@ impl<F: Fleet> Reconciler<F> {
         };
         let mut nodes = None;
         let log_in = |model: &Model| nodes = Some(self.roller.log_in(model));
-        let prepared = self.prepare(&commit, log_in).await?;
+        let (source, failed) = (&self.pipeline.source, self.failed_releases().await?);
+        let snapshot = failed
+            .to_roll(source, source.written_snapshot(&commit).await?, kind)
+            .await?;
+        let prepared = self.prepare(snapshot, log_in).await?;
         let Some((rendered, nodes)) = prepared.sound().zip(nodes) else {
             return Ok(refused(&prepared));
         };
@@ -169,7 +196,6 @@ impl<F: Fleet> Reconciler<F> {
             let why = format!("the rolling task {task} is in progress");
             return Err(EventError::RetryAfter(rolling_task::ROLL_RETRY, why));
         }
-        let source = &self.pipeline.source;
         renamed_cluster::examine(source, &commit, &rendered.model, &mut observed).await?;
         let abandoned = self.sharing.forsaken(&observed)?;
         let prepared = self.with_certificates(prepared, &*nodes, &observed).await?;
@@ -218,6 +244,13 @@ impl<F: Fleet> Reconciler<F> {
         if kind == EventKind::Moved && record.rolled.as_ref() == Some(&commit) {
             return Ok(Err(PlanResult::Nothing));
         }
+        // A renewal must not fail with the release that the newest commit is.
+        if kind == EventKind::Certificate
+            && self.failed_releases().await?.contains(&commit)
+            && let Some(rolled) = record.rolled
+        {
+            return Ok(Ok(rolled));
+        }
         match source.verify(&commit).await {
             Ok(()) => Ok(Ok(commit)),
             Err(error) => Ok(Err(self.unreadable(of_git(error)?).await?)),
@@ -239,7 +272,10 @@ impl<F: Fleet> Reconciler<F> {
         let journal = self.sharing.is_shared().then_some(&self.order_journal);
         let materials = &self.pipeline.materials;
         match take_certificates(nodes, observed, of, materials, journal).await? {
-            true => self.prepare(&prepared.snapshot.commit, |_| {}).await,
+            true => {
+                self.prepare(Snapshot::clone(&prepared.snapshot), |_| {})
+                    .await
+            }
             false => Ok(prepared),
         }
     }
@@ -327,12 +363,12 @@ impl<F: Fleet> Reconciler<F> {
 
     async fn prepare(
         &self,
-        commit: &str,
+        snapshot: Snapshot,
         before_checks: impl FnOnce(&Model),
     ) -> Result<PreparedCommit, EventError> {
         let (cluster, stop) = (&self.cluster, &self.roller.stop);
         self.pipeline
-            .prepare(commit, cluster, stop, before_checks)
+            .prepare(snapshot, cluster, stop, before_checks)
             .await
     }
 

@@ -64,7 +64,7 @@ impl<F: Fleet> Roller<F> {
         planned: &PlannedRoll<F::Nodes>,
         source: &GitSource,
     ) {
-        let (plan, mirror) = (&planned.plan, source.mirror_dir().await);
+        let (plan, mirror) = (&planned.plan, source.mirror_dir());
         let tell = |line: String| {
             tracing::info!(cluster = %plan.cluster, "{line}");
             self.live

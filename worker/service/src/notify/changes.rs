@@ -202,9 +202,25 @@ impl AnnouncedState {
             return None;
         }
         let kind = kind_of(&report.outcome);
-        let mut failed = self.failed.take();
+        // Another application's roll does not resolve a failed release, whose alert ends by itself.
+        let mut alerts = poll
+            .alerts
+            .iter()
+            .flat_map(|alerts| &alerts.open)
+            .map(|alert| &alert.key);
+        let is_unresolved = kind.is_none()
+            && alerts.any(|open| {
+                open.kind == AlertKind::RolledBack
+                    && open.subject != report.commit
+                    && self
+                        .open
+                        .contains_key(&key(ConcernKind::of(open.kind), &open.subject))
+            });
+        let mut failed = self.failed.take().filter(|_| !is_unresolved);
         for open in self.open.values_mut().filter(|open| open.is_of_roll()) {
-            if open.announced && !std::mem::replace(&mut open.ends_by_report, true) {
+            if is_unresolved {
+                open.ends_by_report = false;
+            } else if open.announced && !std::mem::replace(&mut open.ends_by_report, true) {
                 failed = failed.max(Some(open.urgent));
             }
         }

@@ -33,6 +33,7 @@ impl ClusterOverview {
         // Each source may be explained by those before it. A failing service explains none.
         let mut open = of_nodes::alerts(&known, unreachable);
         open.extend(of_reports::alert(&known, &open));
+        open.extend(of_reports::failed_releases(&known));
         open.extend(of_services::alerts(&known, &open));
         open.extend(unhealthy);
         open.sort_by_key(|alert| alert.key.kind.rank());

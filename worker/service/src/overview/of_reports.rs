@@ -7,6 +7,7 @@ use windlass_model::codes::{Code, nodes, plan};
 use windlass_model::finding::{Findings, Severity};
 use windlass_report::preview::repeats;
 use windlass_report::report::alert::{Alert, AlertKind};
+use windlass_report::report::message::Text;
 
 use super::known::KnownCluster;
 
@@ -63,6 +64,35 @@ pub(super) fn alert(known: &KnownCluster, causes: &[Alert]) -> Option<Alert> {
         report: Some(report.id),
         ..Alert::new(kind.about(&report.commit), message)
     })
+}
+
+/// Continues the alert of each failed release that later rolls leave out.
+pub(super) fn failed_releases(known: &KnownCluster) -> Vec<Alert> {
+    let latest = known.latest.as_ref().filter(|last| !is_inconclusive(last));
+    let earlier = known
+        .details
+        .failed
+        .releases
+        .iter()
+        .filter(|it| latest.is_none_or(|last| last.commit != it.report.commit));
+    let alerts = earlier.map(|release| {
+        let report = &release.report;
+        let mut message = known.told(report, &report.outcome);
+        let headline = Text::list(release.stacks(), 3)
+            .words(": the release ")
+            .join(Text::commit(&report.commit, &report.subject));
+        let cause = std::mem::replace(&mut message.headline, headline.words(" is not live."));
+        message.about = vec![
+            cause,
+            "The last good version stays, and other changes roll without it.".into(),
+        ];
+        Alert {
+            urgent: false,
+            report: Some(report.id),
+            ..Alert::new(AlertKind::RolledBack.about(&report.commit), message)
+        }
+    });
+    alerts.collect()
 }
 
 pub(crate) fn is_about_nodes(findings: &Findings) -> bool {

@@ -85,7 +85,13 @@ fn tables(known: &KnownCluster) -> Option<StatusTables<'_>> {
         health: &health.facts,
         grid: &health.grid,
         applications: &known.details.applications,
-        remarks: Vec::new(),
+        remarks: known
+            .details
+            .code
+            .iter()
+            .take(MOST_LISTED)
+            .map(|(name, code)| Text::fill("{} runs ", [name]).join(code.clone()).words("."))
+            .collect(),
     })
 }
 

@@ -33,12 +33,11 @@ impl Pipeline {
     /// start what can run beside the checks.
     pub(crate) async fn prepare(
         &self,
-        commit: &str,
+        snapshot: Snapshot,
         cluster: &ClusterName,
         stop: &CancellationToken,
         before_checks: impl FnOnce(&Model),
     ) -> Result<PreparedCommit, EventError> {
-        let snapshot = self.source.snapshot(commit).await?;
         let mut prepared = self.render(snapshot, Arc::clone(&self.cache)).await?;
         if let Some(rendered) = &prepared.rendered
             && rendered.model.cluster.name != *cluster

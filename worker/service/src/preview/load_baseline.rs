@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
+use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_engine::observed::Observed;
 use windlass_model::ids::is_full_commit;
 
@@ -110,6 +111,12 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             Ok(snapshot) => snapshot,
             Err(_) => self.history.snapshot(commit).await.map_err(error_text)?,
         };
+        let left_out = self.history.note(commit);
+        let snapshot = self
+            .history
+            .with_earlier(snapshot, left_out)
+            .await
+            .map_err(error_text)?;
         let rendered = match self.renderer.start().await {
             Ok(begun) => self.renderer.render(begun, &snapshot, stand_ins).await,
             Err(error) => Err(error),

@@ -154,7 +154,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             }
             Merged::Clean { tree, snapshot } => {
                 preview.tree = Some(tree);
-                snapshot
+                self.without_failed_releases(snapshot).await
             }
         };
         let stand_ins = StandIns::from_directories(&self.directories).map_err(error_text)?;

@@ -3,6 +3,7 @@
 //! worker finishes or reverts the roll. `permit` keeps two processes from rolling one cluster.
 
 mod access;
+pub(crate) mod application_code;
 pub(crate) mod application_log;
 mod baseline;
 mod clock;

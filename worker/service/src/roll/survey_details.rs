@@ -9,9 +9,11 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::names::{HostName, Label};
 use windlass_report::health::{AlertTracker, Availability, HealthFacts, HealthGrid};
 use windlass_report::report::applications::ApplicationTable;
+use windlass_report::report::message::Text;
 
 use super::application_log::LogReader;
 use super::progress::DeployProgress;
+use crate::deploy::failed_releases::FailedReleases;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -23,6 +25,9 @@ pub struct SurveyDetails {
     pub(crate) repository: RepositoryState,
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     pub(crate) applications: Arc<ApplicationTable>,
+    /// The commit that each application runs.
+    pub(crate) code: Arc<BTreeMap<String, Text>>,
+    pub(crate) failed: Arc<FailedReleases>,
     pub(crate) rollback: Option<RollbackTurn>,
     /// By site; without those that were not looked up, or got no answer.
     pub(crate) dns: Arc<BTreeMap<Label, SiteLookup>>,

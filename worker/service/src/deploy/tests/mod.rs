@@ -8,6 +8,7 @@ mod deploying;
 mod distributed_rolls;
 mod drift;
 mod extensions;
+mod failed_releases;
 pub(crate) mod fake_forge;
 mod fake_nodes;
 mod fake_queue;

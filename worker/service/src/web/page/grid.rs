@@ -73,7 +73,7 @@ pub(super) fn applications(view: &PageView) -> Vec<Value> {
     rows.sort_by_key(|(_, row)| row.values().map(|state| state.health).min());
     let rows = rows.into_iter().take(MOST_ROWS).map(|(name, row)| {
         let mut alike = BTreeMap::new();
-        for (node, state) in row {
+        for (node, state) in row.iter().filter(|(_, state)| state.words() != "-") {
             let key = (state.health, &state.version, &state.reason);
             alike
                 .entry(key)
@@ -88,7 +88,8 @@ pub(super) fn applications(view: &PageView) -> Vec<Value> {
         let log = application_log::sources(&health.facts, name)
             .next()
             .map(|_| logs::path(view, name));
-        json!({ "name": name, "lines": Vec::from_iter(lines), "log": log })
+        let code = known.details.code.get(name).map(Text::plain);
+        json!({ "name": name, "code": code, "lines": Vec::from_iter(lines), "log": log })
     });
     rows.collect()
 }
