@@ -105,6 +105,19 @@ fn a_refusal_that_a_node_explains_is_announced_only_if_it_outlasts_the_next_roll
 }
 
 #[test]
+fn another_application_s_roll_does_not_resolve_a_failed_release() {
+    let mut cluster = Watched::new();
+    cluster.report("rolled-back", "a");
+    cluster.open(RolledBack, "a");
+    assert_eq!(cluster.changes(), "Opened a");
+    cluster.report("rolled-out", "b");
+    assert_eq!(cluster.changes(), "");
+    cluster.report("rolled-out", "c");
+    cluster.alerts.open.clear();
+    assert_eq!(cluster.changes(), "Resolved c");
+}
+
+#[test]
 fn a_failed_roll_is_announced_once_and_the_next_good_one_resolves_it() {
     for (outcome, kind) in [
         ("rolled-back", RolledBack),
