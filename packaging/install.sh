@@ -245,6 +245,10 @@ make_repository() {
     git -C "$bare" config windlass.follow >/dev/null || git -C "$bare" config windlass.follow "$program"
     git -C "$bare" config receive.advertisePushOptions true
     git -C "$bare" config core.fsync all
+    # Searching an application's large files for deltas would take minutes, and most of a small machine's memory.
+    git -C "$bare" config core.bigFileThreshold 2m
+    # libgit2 reads the same limit from this key.
+    git -C "$bare" config pack.deltaCacheSize 2m
     git -C "$bare" config windlass.peers "$peers"
     sed "s|$stage/known_hosts|$bare/known_hosts|" "$stage/ssh_config" >"$stage/peers_config"
     put 0644 "$stage/peers_config" "$bare/ssh_config"

@@ -89,7 +89,7 @@ class Pause(unittest.TestCase):
         self.enterContext(patch.object(docker, "find", return_value=list(deployed.values())))
         self.enterContext(patch.object(pauses.services, "apply", lambda spec, existing: existing.update(Spec=spec)))
         self.enterContext(patch.object(pauses.definitions, "load_all", list))
-        self.enterContext(patch.object(pauses, "_await_stop"))
+        self.enterContext(patch.object(pauses, "await_stop"))
         with swarm.stopped(lambda user: user == ("shop", "web")):
             self.assertEqual(paused(), ["web"])
         self.assertEqual(paused(), [])

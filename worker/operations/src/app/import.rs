@@ -17,7 +17,7 @@ use super::folder::read_text;
 use super::git_source::GitContext;
 use super::names::{file_name, folder_of, normalized};
 use super::paths::{self, PathUse, UsedPath};
-use super::proposal::Project;
+use super::proposal::AppProject;
 use crate::setup::yaml_edit;
 
 /// For the variables of the command line that the Compose file does not know.
@@ -34,10 +34,10 @@ const TAKE_SECRETS: [&str; 6] = [
 pub(super) fn compose(
     draft: &mut StackDraft<'_>,
     file: &Path,
-    project: Project,
+    project: AppProject,
 ) -> Result<ComposeFile> {
     let dir = folder_of(file);
-    let Project {
+    let AppProject {
         mut compose,
         mut env_files,
         ..

@@ -18,7 +18,7 @@ const OF_NODES: [u16; 12] = [
     22, 53, 80, 443, 2379, 2380, 3306, 5000, 5432, 8008, 8009, 8081,
 ];
 
-pub(super) struct PortEntry {
+pub(super) struct WrittenPort {
     pub(super) service: String,
     pub(super) target: u16,
     pub(super) is_tcp: bool,
@@ -26,7 +26,7 @@ pub(super) struct PortEntry {
     published: Option<(u16, Written, String)>,
 }
 
-impl PortEntry {
+impl WrittenPort {
     pub(super) fn host(&self) -> Option<u16> {
         self.published.as_ref().map(|(port, ..)| *port)
     }
@@ -49,7 +49,7 @@ pub(super) fn publish(
         return Ok(target);
     }
     let taken = taken(model);
-    let written: Vec<u16> = entries.iter().filter_map(PortEntry::host).collect();
+    let written: Vec<u16> = entries.iter().filter_map(WrittenPort::host).collect();
     let mut free =
         (FIRST..u16::MAX).filter(|port| !taken.contains(port) && !written.contains(port));
     let mut next_free = || free.next().context("the nodes have no free port");
@@ -87,7 +87,7 @@ pub(super) fn publish(
 }
 
 /// Ranges stay as they are.
-pub(super) fn entries(compose: &ComposeFile) -> Vec<PortEntry> {
+pub(super) fn entries(compose: &ComposeFile) -> Vec<WrittenPort> {
     let entry = |service: &String, item: &Written| {
         let (host, node, container, rest) = if item.is_map() {
             let protocol = compose.field(item, "protocol");
@@ -109,7 +109,7 @@ pub(super) fn entries(compose: &ComposeFile) -> Vec<PortEntry> {
             let rest = format!(":{container}");
             (parts.next(), Some(item.clone()), container, rest)
         };
-        Some(PortEntry {
+        Some(WrittenPort {
             service: service.clone(),
             target: container.split('/').next()?.parse().ok()?,
             is_tcp: tcp_port(&container).is_some(),

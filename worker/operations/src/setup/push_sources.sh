@@ -62,7 +62,8 @@ for _ in 1 2 3; do
     fi
     commit=$(git commit-tree $sign ${parent:+-p "$parent"} -m "Store the applications' sources" "$(available | git mktree)")
     echo "windlass: pushing the applications' sources" >&2
-    if git push --no-verify "$remote" "$commit:refs/heads/$branch"; then
+    # Searching large files for deltas takes minutes.
+    if git -c core.bigFileThreshold=2m push --no-verify "$remote" "$commit:refs/heads/$branch"; then
         if has_all "refs/remotes/$remote/$branch"; then
             for tree in $trees; do git update-ref -d "refs/windlass/trees/$tree"; done
         fi

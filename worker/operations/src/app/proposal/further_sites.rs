@@ -2,20 +2,12 @@
 
 use super::service_view::ServiceView;
 use super::site_port::routed_port;
-use super::{Project, Proposal};
+use super::{AppProject, FurtherSite, Proposal};
 use crate::app::words::{find, is_match};
-
-pub(in crate::app) struct FurtherSite {
-    /// The service and the container's port.
-    pub(in crate::app) target: (String, u16),
-    /// What precedes the main site's host, such as `api.`.
-    pub(in crate::app) subdomain: String,
-    pub(in crate::app) path: Option<String>,
-}
 
 /// `routes` is the configuration of the proxy that was removed.
 pub(super) fn propose(
-    project: &Project,
+    project: &AppProject,
     views: &[ServiceView],
     routes: &str,
     proposal: &mut Proposal,

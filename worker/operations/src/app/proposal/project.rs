@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use windlass_model::model::compose_syntax::expanded;
+use windlass_model::model::compose_syntax::{expanded, variables_in};
 use windlass_model::yaml::Written;
 
 use super::Proposal;
 use super::missing::MissingAnswer;
-use crate::app::compose_file::{ComposeFile, EnvironmentEntry, items, literal, short_or};
+use crate::app::compose_file::{ComposeFile, EnvironmentEntry, items, leaves, literal, short_or};
 use crate::app::env_file::EnvFile;
 use crate::app::folder::is_tracked;
 use crate::app::names::{file_name, folder_of, normalized};
@@ -23,7 +23,7 @@ const DEVELOPMENT_PROFILES: &str = "assets debug dev development test tools";
 /// Stands for a value that an option gives, or that cannot be worked out.
 const UNKNOWN: &str = "?";
 
-pub(in crate::app) struct Project {
+pub(in crate::app) struct AppProject {
     pub(in crate::app) compose: ComposeFile,
     /// By their paths from `dir`. `.env` is always among them.
     pub(in crate::app) env_files: BTreeMap<PathBuf, ProjectEnv>,
@@ -65,7 +65,7 @@ pub(super) fn sample_of(path: &Path) -> Option<PathBuf> {
         .find(|sample| sample.is_file())
 }
 
-impl Project {
+impl AppProject {
     pub(super) fn open(source: &AppSource, proposal: &mut Proposal) -> Result<Self> {
         let single = |origin: String| {
             let name = scalar(proposal.args.service.as_deref().unwrap_or("web"));
@@ -121,10 +121,8 @@ impl Project {
         let dotenv = Path::new(".env");
         self.read_env_file(dotenv, false, source, proposal)?;
         let services = self.compose.services();
-        let lacks_values = services.is_empty()
-            || super::variables::unset(self, proposal)
-                .values()
-                .any(Option::is_none);
+        let lacks_values =
+            services.is_empty() || unset(self, proposal).values().any(Option::is_none);
         if lacks_values {
             self.read_env_file(dotenv, true, source, proposal)?;
         }
@@ -268,8 +266,61 @@ impl Project {
     }
 }
 
+/// The Compose file's variables without a value, each with its default.
+pub(super) fn unset(project: &AppProject, proposal: &Proposal) -> BTreeMap<String, Option<String>> {
+    let compose = &project.compose;
+    let mut unset = BTreeMap::new();
+    for (_, keys) in [
+        compose.services(),
+        compose.section("volumes"),
+        compose.section("networks"),
+    ]
+    .concat()
+    {
+        for text in leaves(&keys, &[])
+            .into_iter()
+            .filter_map(|leaf| leaf.text())
+        {
+            for name in variables_in(text) {
+                let value = compose.variables.get(name);
+                let is_set = value
+                    .is_some_and(|value| !value.is_empty() || !text.contains(&format!("{name}:")));
+                if is_set
+                    || name == "COMPOSE_PROJECT_NAME"
+                    || proposal
+                        .secrets
+                        .existing
+                        .contains(&name.to_ascii_lowercase())
+                {
+                    continue;
+                }
+                let others = variables_in(text).filter(|other| *other != name);
+                if expanded(
+                    text,
+                    &others
+                        .map(|other| (other.to_owned(), "x".to_owned()))
+                        .collect(),
+                )
+                .is_some()
+                {
+                    unset
+                        .entry(name.to_owned())
+                        .or_insert_with(|| Some(default_of(name, text).unwrap_or_default()));
+                // What follows a `$` in a password is no name, and must not be shown.
+                } else if text.contains(&format!("${{{name}"))
+                    || !name.contains(char::is_lowercase)
+                        && (name.contains('_') || text.len() == name.len() + 1)
+                {
+                    unset.insert(name.to_owned(), None);
+                }
+            }
+        }
+    }
+    unset
+}
+
 /// The literal default in `${NAME:-default}`.
-pub(super) fn default_of(name: &str, text: &str) -> Option<String> {
+fn default_of(name: &str, text: &str) -> Option<String> {
     let (_, rest) = text
         .split_once(&format!("${{{name}:-"))
         .or_else(|| text.split_once(&format!("${{{name}-")))?;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use windlass_model::yaml::Written;
 
-use super::Project;
+use super::AppProject;
 use super::frameworks::{CodeFacts, code};
 use crate::app::compose_file::{context, leaves, prefer};
 use crate::app::dockerfile::{self, BuildStage};
@@ -36,7 +36,7 @@ pub(super) struct ServiceView {
 impl ServiceView {
     pub(super) fn read(
         source: &AppSource,
-        project: &Project,
+        project: &AppProject,
         name: String,
         keys: Written,
     ) -> Result<Self> {
@@ -105,7 +105,7 @@ impl ServiceView {
     }
 
     /// The words of a key such as `command`.
-    pub(super) fn line(&self, project: &Project, key: &str) -> Option<String> {
+    pub(super) fn line(&self, project: &AppProject, key: &str) -> Option<String> {
         let words = leaves(self.keys.get(key)?, &[]).into_iter();
         let words = words.filter_map(|word| {
             project
@@ -116,14 +116,14 @@ impl ServiceView {
         Some(Vec::from_iter(words).join(" "))
     }
 
-    pub(super) fn command(&self, project: &Project) -> String {
+    pub(super) fn command(&self, project: &AppProject) -> String {
         self.with_scripts(
             self.line(project, "command")
                 .unwrap_or_else(|| self.stage.command.clone()),
         )
     }
 
-    pub(super) fn entrypoint(&self, project: &Project) -> String {
+    pub(super) fn entrypoint(&self, project: &AppProject) -> String {
         self.with_scripts(
             self.line(project, "entrypoint")
                 .unwrap_or_else(|| self.stage.entrypoint.clone()),

@@ -7,7 +7,7 @@ use windlass_model::model::compose_syntax::{ImageName, unportable};
 
 use super::frameworks::code;
 use super::service_view::ServiceView;
-use super::{Project, Proposal, further_sites, site_port};
+use super::{AppProject, Proposal, further_sites, site_port};
 use crate::app::compose_file::{dependencies, items, prefer};
 use crate::app::folder::{listed, read_text};
 use crate::app::image::is_background;
@@ -20,7 +20,7 @@ use crate::app::words::is_match;
 /// Returns the application's main service.
 pub(super) fn choose(
     source: &AppSource,
-    project: &mut Project,
+    project: &mut AppProject,
     proposal: &mut Proposal,
 ) -> Result<ServiceView> {
     let services = project.compose.services().into_iter();
@@ -94,7 +94,7 @@ pub(super) fn choose(
 }
 
 /// Compose starts all services at once, but a stack one at a time.
-pub(super) fn await_backends(project: &mut Project, proposal: &Proposal) -> Result<()> {
+pub(super) fn await_backends(project: &mut AppProject, proposal: &Proposal) -> Result<()> {
     for backend in project.backends.clone().keys() {
         for name in proposal.application.iter().filter(|name| *name != backend) {
             let keys = project.compose.service(name)?;
@@ -146,7 +146,7 @@ fn check_build(view: &ServiceView, proposal: &mut Proposal) -> Result<()> {
 
 /// Removes a proxy that would do the edge's work, and returns its configuration.
 fn remove_proxy(
-    project: &mut Project,
+    project: &mut AppProject,
     views: &mut Vec<ServiceView>,
     proposal: &mut Proposal,
 ) -> Result<String> {
@@ -220,7 +220,7 @@ fn remove_proxy(
 
 /// Compose cannot run two services that publish the same port, so only one of them is meant.
 fn remove_alternatives(
-    project: &mut Project,
+    project: &mut AppProject,
     views: &mut Vec<ServiceView>,
     proposal: &mut Proposal,
 ) -> Result<()> {

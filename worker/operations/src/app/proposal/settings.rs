@@ -11,7 +11,7 @@ use super::frameworks::Topic;
 use super::project::sample_of;
 use super::service_view::ServiceView;
 use super::variables::{ValueOrigin, ValueReview};
-use super::{Project, Proposal, values};
+use super::{AppProject, Proposal, values};
 use crate::app::compose_file::literal;
 use crate::app::folder::{docker_ignore, read_text};
 use crate::app::names::file_name;
@@ -19,7 +19,10 @@ use crate::app::paths;
 use crate::app::words::{find, find_all, has_word, is_match};
 
 /// The variables that the application gets from the project's files, its image and the options.
-pub(super) fn received(project: &Project, application: &ServiceView) -> BTreeMap<String, String> {
+pub(super) fn received(
+    project: &AppProject,
+    application: &ServiceView,
+) -> BTreeMap<String, String> {
     let stage = &application.stage;
     let mut all = stage.variables.clone();
     // An image's secret is a stand-in for its build.
@@ -38,7 +41,7 @@ pub(super) fn received(project: &Project, application: &ServiceView) -> BTreeMap
 }
 
 /// Whether the files name a server on a developer's own computer.
-pub(super) fn is_local_server(project: &Project, name: &str, value: &str) -> bool {
+pub(super) fn is_local_server(project: &AppProject, name: &str, value: &str) -> bool {
     let is_server = is_match(r"^(DATABASE|DB|MYSQL|POSTGRES|REDIS)_(HOST|URL)$", name);
     is_server
         && !project.given.contains_key(name)
@@ -46,7 +49,7 @@ pub(super) fn is_local_server(project: &Project, name: &str, value: &str) -> boo
 }
 
 /// The variables that the code reads or the samples list, each with its file.
-pub(super) fn read(project: &Project, application: &ServiceView) -> BTreeMap<String, String> {
+pub(super) fn read(project: &AppProject, application: &ServiceView) -> BTreeMap<String, String> {
     let mut texts = Vec::from_iter(project.env_files.values().map(|env| {
         (
             env.file.text(),
@@ -81,7 +84,7 @@ pub(super) fn read(project: &Project, application: &ServiceView) -> BTreeMap<Str
     all
 }
 
-pub(super) fn propose(project: &Project, application: &ServiceView, proposal: &mut Proposal) {
+pub(super) fn propose(project: &AppProject, application: &ServiceView, proposal: &mut Proposal) {
     for (name, value) in received(project, application) {
         if is_local_server(project, &name, &value)
             && !proposal.database_settings.contains_key(&name)
@@ -173,7 +176,7 @@ pub(super) fn propose(project: &Project, application: &ServiceView, proposal: &m
 
 /// Compose passes `.env` to no container, but an image that copies its folder would have read the file.
 pub(super) fn pass_dotenv(
-    project: &mut Project,
+    project: &mut AppProject,
     application: &ServiceView,
     proposal: &mut Proposal,
 ) -> Result<()> {

@@ -5,7 +5,7 @@ use anyhow::{Result, bail};
 use super::frameworks::Topic;
 use super::missing::MissingAnswer;
 use super::service_view::ServiceView;
-use super::{Project, Proposal};
+use super::{AppProject, Proposal};
 use crate::app::compose_file::{items, prefer};
 use crate::app::dockerfile::tcp_port;
 use crate::app::image::is_background;
@@ -42,7 +42,7 @@ enum PortEvidence {
 }
 
 /// Where nothing declares a port: the port, and what tells of it.
-fn guessed_port(view: &ServiceView, project: &Project) -> Option<(u16, String)> {
+fn guessed_port(view: &ServiceView, project: &AppProject) -> Option<(u16, String)> {
     let environment = project.environment(&view.keys);
     let in_key = |key, pattern| find(pattern, &view.line(project, key)?);
     let by_image = IMAGE_PORTS
@@ -90,7 +90,7 @@ fn guessed_port(view: &ServiceView, project: &Project) -> Option<(u16, String)> 
 }
 
 /// The port to which the removed proxy, or one outside the project, led.
-pub(super) fn routed_port(project: &Project, view: &ServiceView, routes: &str) -> Option<u16> {
+pub(super) fn routed_port(project: &AppProject, view: &ServiceView, routes: &str) -> Option<u16> {
     let by_name = find(
         &format!(r"[\s/]{}:(\d+)", regex::escape(&view.name)),
         routes,
@@ -101,7 +101,11 @@ pub(super) fn routed_port(project: &Project, view: &ServiceView, routes: &str) -
         .ok()
 }
 
-fn candidates<'v>(project: &Project, views: &'v [ServiceView], routes: &str) -> Vec<Candidate<'v>> {
+fn candidates<'v>(
+    project: &AppProject,
+    views: &'v [ServiceView],
+    routes: &str,
+) -> Vec<Candidate<'v>> {
     let (published, mut all) = (
         ports::entries(&project.compose),
         Vec::<Candidate<'v>>::new(),
@@ -149,7 +153,7 @@ fn candidates<'v>(project: &Project, views: &'v [ServiceView], routes: &str) -> 
 }
 
 pub(super) fn choose(
-    project: &Project,
+    project: &AppProject,
     views: &[ServiceView],
     routes: &str,
     proposal: &mut Proposal,

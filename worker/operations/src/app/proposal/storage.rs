@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::frameworks::{CodeFact, Topic, code};
 use super::service_view::ServiceView;
-use super::{ClusterTraits, Project, Proposal, settings};
+use super::{AppProject, ClusterTraits, Proposal, settings};
 use crate::app::compose_file::{flow, items};
 use crate::app::names::{file_name, label, normalized, relative};
 use crate::app::options::AppDatabase;
@@ -16,7 +16,7 @@ const MIGRATES: &str = r"migrate\b|db:prepare";
 const DATABASE_PART: &str = r"^(?:DJANGO_)?(?:DB|SQL|POSTGRES|DATABASE|MYSQL)_(HOST|PORT|NAME|DATABASE|DB|USER|USERNAME|PASSWORD|PASS|URL|CONNECTION)$";
 
 pub(super) fn propose(
-    project: &Project,
+    project: &AppProject,
     application: &ServiceView,
     cluster: &ClusterTraits,
     proposal: &mut Proposal,
@@ -200,7 +200,7 @@ fn home(application: &ServiceView) -> Option<PathBuf> {
 
 /// Gives the fact's folder a volume unless it has one, and returns its path in the container.
 fn keep(
-    project: &Project,
+    project: &AppProject,
     application: &ServiceView,
     fact: &CodeFact,
     proposal: &mut Proposal,
@@ -311,7 +311,7 @@ fn keep(
     Some(folder)
 }
 
-fn migration(project: &Project, application: &ServiceView, proposal: &mut Proposal) {
+fn migration(project: &AppProject, application: &ServiceView, proposal: &mut Proposal) {
     let code = &application.code;
     let Some(fact) = code
         .first(Topic::Migration)
@@ -359,6 +359,6 @@ fn migration(project: &Project, application: &ServiceView, proposal: &mut Propos
         proposal.row("migration", format!("{runner}{line}"), &fact.file);
         proposal.args.migrate = Some(runner + &line);
     } else {
-        proposal.warn("No migration was found that the image can run. Unless it migrates by itself, give `--migrate '{}'`.", [line]);
+        proposal.warn("No migration was found that the image can run. Unless it migrates automatically, give `--migrate '{}'`.", [line]);
     }
 }

@@ -4,15 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
-use windlass_model::model::compose_syntax::{expanded, is_password, variables_in};
+use windlass_model::model::compose_syntax::{is_password, variables_in};
 
 use super::frameworks::Topic;
 use super::missing::MissingAnswer;
-use super::project::default_of;
+use super::project::unset;
 use super::service_view::ServiceView;
 use super::values::{self, VariableRole};
-use super::{Project, Proposal};
-use crate::app::compose_file::{EnvironmentEntry, flow, leaves, literal};
+use super::{AppProject, Proposal};
+use crate::app::compose_file::{EnvironmentEntry, flow, literal};
 use crate::app::ports;
 use crate::app::words::{find, has_word, is_match};
 
@@ -40,61 +40,8 @@ pub(super) struct ValueReview<'a> {
     replaced: BTreeMap<(VariableRole, String), String>,
 }
 
-/// The Compose file's variables without a value, each with its default.
-pub(super) fn unset(project: &Project, proposal: &Proposal) -> BTreeMap<String, Option<String>> {
-    let compose = &project.compose;
-    let mut unset = BTreeMap::new();
-    for (_, keys) in [
-        compose.services(),
-        compose.section("volumes"),
-        compose.section("networks"),
-    ]
-    .concat()
-    {
-        for text in leaves(&keys, &[])
-            .into_iter()
-            .filter_map(|leaf| leaf.text())
-        {
-            for name in variables_in(text) {
-                let value = compose.variables.get(name);
-                let is_set = value
-                    .is_some_and(|value| !value.is_empty() || !text.contains(&format!("{name}:")));
-                if is_set
-                    || name == "COMPOSE_PROJECT_NAME"
-                    || proposal
-                        .secrets
-                        .existing
-                        .contains(&name.to_ascii_lowercase())
-                {
-                    continue;
-                }
-                let others = variables_in(text).filter(|other| *other != name);
-                if expanded(
-                    text,
-                    &others
-                        .map(|other| (other.to_owned(), "x".to_owned()))
-                        .collect(),
-                )
-                .is_some()
-                {
-                    unset
-                        .entry(name.to_owned())
-                        .or_insert_with(|| Some(default_of(name, text).unwrap_or_default()));
-                // What follows a `$` in a password is no name, and must not be shown.
-                } else if text.contains(&format!("${{{name}"))
-                    || !name.contains(char::is_lowercase)
-                        && (name.contains('_') || text.len() == name.len() + 1)
-                {
-                    unset.insert(name.to_owned(), None);
-                }
-            }
-        }
-    }
-    unset
-}
-
 pub(super) fn complete(
-    project: &mut Project,
+    project: &mut AppProject,
     application: &ServiceView,
     proposal: &mut Proposal,
 ) -> Result<()> {
@@ -186,7 +133,7 @@ pub(super) fn complete(
 
 impl<'a> ValueReview<'a> {
     pub(super) fn new(
-        project: &Project,
+        project: &AppProject,
         application: &'a ServiceView,
         proposal: &'a mut Proposal,
     ) -> Self {

@@ -1,0 +1,81 @@
+//! What is proposed for an application.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use windlass_model::finding::Finding;
+use windlass_report::report::message::Text;
+
+use super::missing::MissingAnswer;
+use crate::app::options::AppAddition;
+use crate::app::sealing::StackSecrets;
+
+pub(in crate::app) struct FurtherSite {
+    /// The service and the container's port.
+    pub(in crate::app) target: (String, u16),
+    /// What precedes the main site's host, such as `api.`.
+    pub(in crate::app) subdomain: String,
+    pub(in crate::app) path: Option<String>,
+}
+
+/// What a proposal must know about the cluster.
+pub(in crate::app) struct ClusterTraits {
+    pub(in crate::app) has_tls: bool,
+    pub(in crate::app) has_private_network: bool,
+}
+
+#[derive(Default)]
+pub(in crate::app) struct Proposal {
+    /// The owner's options, and the guesses that an option could have given.
+    pub(in crate::app) args: AppAddition,
+    pub(in crate::app) secrets: StackSecrets,
+    /// The service and the container's port.
+    pub(in crate::app) site: (String, u16),
+    pub(in crate::app) further_sites: Vec<FurtherSite>,
+    /// The services that run the application's image, the main one first.
+    pub(in crate::app) application: Vec<String>,
+    /// Empty for 200 alone.
+    pub(in crate::app) healthy_statuses: &'static [u16],
+    /// Further variables for the application, in Compose's syntax.
+    pub(in crate::app) settings: BTreeMap<String, String>,
+    /// Those that describe the database, with `{name}`, `{password}` and `{url}` in their values.
+    pub(in crate::app) database_settings: BTreeMap<String, String>,
+    pub(in crate::app) database_scheme: Option<String>,
+    pub(in crate::app) further_databases: Vec<String>,
+    /// The container's folders with uploads, and those with database files.
+    pub(in crate::app) uploads: Vec<PathBuf>,
+    pub(in crate::app) database_folders: Vec<PathBuf>,
+    /// The Dockerfile's `ARG`s. `None` if the image is pulled.
+    pub(in crate::app) arguments: Option<BTreeSet<String>>,
+    /// The table that the owner reads: subject, value and source.
+    pub(in crate::app) rows: Vec<[String; 3]>,
+    pub(in crate::app) warnings: Vec<Text>,
+    pub(in crate::app) findings: Vec<Finding>,
+    pub(in crate::app) missing: Vec<MissingAnswer>,
+    /// The site's address, without a slash at its end.
+    pub(super) url: String,
+}
+
+impl Proposal {
+    /// Stands in for the host while that is missing.
+    pub(super) fn host(&self) -> &str {
+        self.args
+            .hosts
+            .first()
+            .map_or("example.org", |host| host.as_str())
+    }
+
+    pub(super) fn row(&mut self, subject: &str, value: impl Into<String>, source: &str) {
+        let row = [subject.to_owned(), value.into(), source.to_owned()];
+        if !self.rows.iter().any(|other| other[..2] == row[..2]) {
+            self.rows.push(row);
+        }
+    }
+
+    pub(super) fn warn<N: AsRef<str>>(&mut self, words: &str, names: impl IntoIterator<Item = N>) {
+        let warning = Text::fill(words, names);
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+}
