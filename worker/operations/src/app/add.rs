@@ -18,7 +18,7 @@ use super::draft::StackDraft;
 use super::folder::{is_credential, read_text};
 use super::names::{folder_of, is_yaml, label, relative};
 use super::options::{AppAddition, AppDatabase};
-use super::proposal::{self, AppProject, ClusterTraits, Proposal, missing};
+use super::proposal::{self, AppProject, AppProposal, ClusterTraits, missing};
 use super::sealing::StackSecrets;
 use super::source::{self, AppRecipe, AppSource};
 use super::{import, paths, placement, ports, site, stored, summary, wiring};
@@ -55,7 +55,7 @@ fn propose(
     change: &RepoChange,
     mut args: AppAddition,
     scratch: &Path,
-) -> Result<(AppSource, Proposal, AppProject)> {
+) -> Result<(AppSource, AppProposal, AppProject)> {
     let ((path, remote), model) = (
         source::fetch(&args.source, files, scratch)?,
         change.model()?,
@@ -93,7 +93,7 @@ fn add(
     session: &Checkout,
     files: &BuiltInFiles,
     mut change: RepoChange,
-    (source, proposal, project): (&AppSource, &Proposal, AppProject),
+    (source, proposal, project): (&AppSource, &AppProposal, AppProject),
 ) -> Result<()> {
     let (args, before) = (&proposal.args, change.model()?);
     let mut draft = StackDraft::new(proposal, &change)?;

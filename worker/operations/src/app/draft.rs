@@ -11,7 +11,7 @@ use super::compose_file::{ComposeFile, literal};
 use super::copy::FolderCopy;
 use super::options::{AppAddition, AppDatabase};
 use super::paths;
-use super::proposal::Proposal;
+use super::proposal::AppProposal;
 use super::sealing::{FOR_BROWSERS, StackSecrets, is_secret};
 use super::words::is_match;
 use crate::setup::change::RepoChange;
@@ -22,7 +22,7 @@ const GIT_SECRETS: [&str; 2] = ["GIT_AUTH_TOKEN", "GIT_SSH_KEY"];
 
 pub(super) struct StackDraft<'a> {
     pub(super) name: String,
-    pub(super) proposal: &'a Proposal,
+    pub(super) proposal: &'a AppProposal,
     pub(super) args: &'a AppAddition,
     /// The variables of the command line, in Compose's syntax.
     pub(super) settings: BTreeMap<String, String>,
@@ -35,7 +35,7 @@ pub(super) struct StackDraft<'a> {
 }
 
 impl<'a> StackDraft<'a> {
-    pub(super) fn new(proposal: &'a Proposal, change: &RepoChange) -> Result<Self> {
+    pub(super) fn new(proposal: &'a AppProposal, change: &RepoChange) -> Result<Self> {
         let mut draft = Self {
             name: proposal.secrets.stack.clone(),
             proposal,

@@ -1,16 +1,16 @@
 //! Takes over the routes that a project's proxy had besides the main one.
 
-use super::service_view::ServiceView;
+use super::project_service::ProjectService;
 use super::site_port::routed_port;
-use super::{AppProject, FurtherSite, Proposal};
+use super::{AppProject, AppProposal, FurtherSite};
 use crate::app::words::{find, is_match};
 
 /// `routes` is the configuration of the proxy that was removed.
 pub(super) fn propose(
     project: &AppProject,
-    views: &[ServiceView],
+    views: &[ProjectService],
     routes: &str,
-    proposal: &mut Proposal,
+    proposal: &mut AppProposal,
 ) {
     for view in views.iter().filter(|view| !view.is_tool()) {
         let Some(port) =

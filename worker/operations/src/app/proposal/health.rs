@@ -1,15 +1,19 @@
 //! Finds the request that shows whether the application is healthy.
 
 use super::frameworks::Topic;
-use super::service_view::ServiceView;
-use super::{AppProject, Proposal};
+use super::project_service::ProjectService;
+use super::{AppProject, AppProposal};
 use crate::app::words::find_all;
 
 /// A first page often leads to a login, and `curl -f` accepts a redirect too.
 const OF_GUESSED_PATH: &[u16] = &[200, 204, 301, 302, 303, 307, 308, 401];
 const LOCAL_URL: &str = r#"(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\])(?::(\d+)|:\$[^/\s]+)?(/[\w./-]*)(?:[\s"'|;?]|$)"#;
 
-pub(super) fn propose(project: &AppProject, application: &ServiceView, proposal: &mut Proposal) {
+pub(super) fn propose(
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
+) {
     if proposal.args.health.is_some() || !proposal.args.guesses {
         let source = if proposal.args.health.is_some() {
             "--health"

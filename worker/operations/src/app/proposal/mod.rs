@@ -5,8 +5,8 @@ mod further_sites;
 mod health;
 pub(super) mod missing;
 mod project;
+mod project_service;
 mod proposed;
-mod service_view;
 mod services;
 mod settings;
 mod site_port;
@@ -22,7 +22,7 @@ use super::source::AppSource;
 use frameworks::Topic;
 use missing::MissingAnswer;
 pub(super) use project::AppProject;
-pub(super) use proposed::{ClusterTraits, FurtherSite, Proposal};
+pub(super) use proposed::{AppProposal, ClusterTraits, FurtherSite};
 
 /// Also returns the application's Compose file and env files, with the proposed edits.
 pub(super) fn make(
@@ -30,11 +30,11 @@ pub(super) fn make(
     args: &AppAddition,
     secrets: StackSecrets,
     cluster: &ClusterTraits,
-) -> Result<(Proposal, AppProject)> {
-    let mut proposal = Proposal {
+) -> Result<(AppProposal, AppProject)> {
+    let mut proposal = AppProposal {
         args: args.clone(),
         secrets,
-        ..Proposal::default()
+        ..AppProposal::default()
     };
     let scheme = if cluster.has_tls { "https" } else { "http" };
     proposal.url = format!("{scheme}://{}", proposal.host());

@@ -7,7 +7,7 @@ use anyhow::Result;
 use windlass_model::model::compose_syntax::{expanded, variables_in};
 use windlass_model::yaml::Written;
 
-use super::Proposal;
+use super::AppProposal;
 use super::missing::MissingAnswer;
 use crate::app::compose_file::{ComposeFile, EnvironmentEntry, items, leaves, literal, short_or};
 use crate::app::env_file::EnvFile;
@@ -66,7 +66,7 @@ pub(super) fn sample_of(path: &Path) -> Option<PathBuf> {
 }
 
 impl AppProject {
-    pub(super) fn open(source: &AppSource, proposal: &mut Proposal) -> Result<Self> {
+    pub(super) fn open(source: &AppSource, proposal: &mut AppProposal) -> Result<Self> {
         let single = |origin: String| {
             let name = scalar(proposal.args.service.as_deref().unwrap_or("web"));
             ComposeFile::parse(
@@ -117,7 +117,7 @@ impl AppProject {
         Ok(project)
     }
 
-    fn read_env_files(&mut self, source: &AppSource, proposal: &mut Proposal) -> Result<()> {
+    fn read_env_files(&mut self, source: &AppSource, proposal: &mut AppProposal) -> Result<()> {
         let dotenv = Path::new(".env");
         self.read_env_file(dotenv, false, source, proposal)?;
         let services = self.compose.services();
@@ -165,7 +165,7 @@ impl AppProject {
         within: &Path,
         takes_sample: bool,
         source: &AppSource,
-        proposal: &mut Proposal,
+        proposal: &mut AppProposal,
     ) -> Result<bool> {
         let is_read = self
             .env_files
@@ -267,7 +267,10 @@ impl AppProject {
 }
 
 /// The Compose file's variables without a value, each with its default.
-pub(super) fn unset(project: &AppProject, proposal: &Proposal) -> BTreeMap<String, Option<String>> {
+pub(super) fn unset(
+    project: &AppProject,
+    proposal: &AppProposal,
+) -> BTreeMap<String, Option<String>> {
     let compose = &project.compose;
     let mut unset = BTreeMap::new();
     for (_, keys) in [
@@ -336,7 +339,7 @@ fn for_production(profiles: &str) -> String {
     .join(",")
 }
 
-fn given(proposal: &Proposal) -> Result<BTreeMap<String, String>> {
+fn given(proposal: &AppProposal) -> Result<BTreeMap<String, String>> {
     let args = &proposal.args;
     let file = args.env_file.as_deref().map(paths::read_env).transpose()?;
     let mut given = file.unwrap_or_default().values();

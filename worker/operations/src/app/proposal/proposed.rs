@@ -25,7 +25,7 @@ pub(in crate::app) struct ClusterTraits {
 }
 
 #[derive(Default)]
-pub(in crate::app) struct Proposal {
+pub(in crate::app) struct AppProposal {
     /// The owner's options, and the guesses that an option could have given.
     pub(in crate::app) args: AppAddition,
     pub(in crate::app) secrets: StackSecrets,
@@ -56,7 +56,7 @@ pub(in crate::app) struct Proposal {
     pub(super) url: String,
 }
 
-impl Proposal {
+impl AppProposal {
     /// Stands in for the host while that is missing.
     pub(super) fn host(&self) -> &str {
         self.args

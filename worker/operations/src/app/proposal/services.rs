@@ -6,8 +6,8 @@ use anyhow::{Context as _, Result, bail};
 use windlass_model::model::compose_syntax::{ImageName, unportable};
 
 use super::frameworks::code;
-use super::service_view::ServiceView;
-use super::{AppProject, Proposal, further_sites, site_port};
+use super::project_service::ProjectService;
+use super::{AppProject, AppProposal, further_sites, site_port};
 use crate::app::compose_file::{dependencies, items, prefer};
 use crate::app::folder::{listed, read_text};
 use crate::app::image::is_background;
@@ -21,10 +21,10 @@ use crate::app::words::is_match;
 pub(super) fn choose(
     source: &AppSource,
     project: &mut AppProject,
-    proposal: &mut Proposal,
-) -> Result<ServiceView> {
+    proposal: &mut AppProposal,
+) -> Result<ProjectService> {
     let services = project.compose.services().into_iter();
-    let views = services.map(|(name, keys)| ServiceView::read(source, project, name, keys));
+    let views = services.map(|(name, keys)| ProjectService::read(source, project, name, keys));
     let mut views = views.collect::<Result<Vec<_>>>()?;
     project.backends = views
         .iter()
@@ -94,7 +94,7 @@ pub(super) fn choose(
 }
 
 /// Compose starts all services at once, but a stack one at a time.
-pub(super) fn await_backends(project: &mut AppProject, proposal: &Proposal) -> Result<()> {
+pub(super) fn await_backends(project: &mut AppProject, proposal: &AppProposal) -> Result<()> {
     for backend in project.backends.clone().keys() {
         for name in proposal.application.iter().filter(|name| *name != backend) {
             let keys = project.compose.service(name)?;
@@ -116,7 +116,7 @@ pub(super) fn await_backends(project: &mut AppProject, proposal: &Proposal) -> R
     Ok(())
 }
 
-fn check_build(view: &ServiceView, proposal: &mut Proposal) -> Result<()> {
+fn check_build(view: &ProjectService, proposal: &mut AppProposal) -> Result<()> {
     // An empty folder may be a submodule, which is reported when the sources are read.
     let is_empty = |path: &str| {
         Path::new(path).ancestors().any(|dir| {
@@ -147,8 +147,8 @@ fn check_build(view: &ServiceView, proposal: &mut Proposal) -> Result<()> {
 /// Removes a proxy that would do the edge's work, and returns its configuration.
 fn remove_proxy(
     project: &mut AppProject,
-    views: &mut Vec<ServiceView>,
-    proposal: &mut Proposal,
+    views: &mut Vec<ProjectService>,
+    proposal: &mut AppProposal,
 ) -> Result<String> {
     let published = ports::entries(&project.compose);
     let has_https = |name: &str| {
@@ -186,7 +186,7 @@ fn remove_proxy(
         );
     }
     let name = proxy.name.clone();
-    let is_unneeded = |view: &ServiceView| {
+    let is_unneeded = |view: &ProjectService| {
         view.name == name
             || is_match(
                 r"^(certbot|acme\.sh|acme-companion|letsencrypt-.*companion)$",
@@ -221,8 +221,8 @@ fn remove_proxy(
 /// Compose cannot run two services that publish the same port, so only one of them is meant.
 fn remove_alternatives(
     project: &mut AppProject,
-    views: &mut Vec<ServiceView>,
-    proposal: &mut Proposal,
+    views: &mut Vec<ProjectService>,
+    proposal: &mut AppProposal,
 ) -> Result<()> {
     let (published, (site, port)) = (ports::entries(&project.compose), proposal.site.clone());
     let host_of = |name: &str| {

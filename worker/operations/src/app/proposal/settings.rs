@@ -9,9 +9,9 @@ use windlass_report::report::message::Text;
 
 use super::frameworks::Topic;
 use super::project::sample_of;
-use super::service_view::ServiceView;
+use super::project_service::ProjectService;
 use super::variables::{ValueOrigin, ValueReview};
-use super::{AppProject, Proposal, values};
+use super::{AppProject, AppProposal, values};
 use crate::app::compose_file::literal;
 use crate::app::folder::{docker_ignore, read_text};
 use crate::app::names::file_name;
@@ -21,7 +21,7 @@ use crate::app::words::{find, find_all, has_word, is_match};
 /// The variables that the application gets from the project's files, its image and the options.
 pub(super) fn received(
     project: &AppProject,
-    application: &ServiceView,
+    application: &ProjectService,
 ) -> BTreeMap<String, String> {
     let stage = &application.stage;
     let mut all = stage.variables.clone();
@@ -49,7 +49,7 @@ pub(super) fn is_local_server(project: &AppProject, name: &str, value: &str) -> 
 }
 
 /// The variables that the code reads or the samples list, each with its file.
-pub(super) fn read(project: &AppProject, application: &ServiceView) -> BTreeMap<String, String> {
+pub(super) fn read(project: &AppProject, application: &ProjectService) -> BTreeMap<String, String> {
     let mut texts = Vec::from_iter(project.env_files.values().map(|env| {
         (
             env.file.text(),
@@ -84,7 +84,11 @@ pub(super) fn read(project: &AppProject, application: &ServiceView) -> BTreeMap<
     all
 }
 
-pub(super) fn propose(project: &AppProject, application: &ServiceView, proposal: &mut Proposal) {
+pub(super) fn propose(
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
+) {
     for (name, value) in received(project, application) {
         if is_local_server(project, &name, &value)
             && !proposal.database_settings.contains_key(&name)
@@ -177,8 +181,8 @@ pub(super) fn propose(project: &AppProject, application: &ServiceView, proposal:
 /// Compose passes `.env` to no container, but an image that copies its folder would have read the file.
 pub(super) fn pass_dotenv(
     project: &mut AppProject,
-    application: &ServiceView,
-    proposal: &mut Proposal,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
 ) -> Result<()> {
     let services = project.compose.services();
     let is_passed = services

@@ -4,8 +4,8 @@ use anyhow::{Result, bail};
 
 use super::frameworks::Topic;
 use super::missing::MissingAnswer;
-use super::service_view::ServiceView;
-use super::{AppProject, Proposal};
+use super::project_service::ProjectService;
+use super::{AppProject, AppProposal};
 use crate::app::compose_file::{items, prefer};
 use crate::app::dockerfile::tcp_port;
 use crate::app::image::is_background;
@@ -28,7 +28,7 @@ const IMAGE_PORTS: [(&str, u16); 4] = [
 
 /// A port that could serve the site.
 struct Candidate<'v> {
-    service: &'v ServiceView,
+    service: &'v ProjectService,
     port: u16,
     source: String,
     evidence: PortEvidence,
@@ -42,7 +42,7 @@ enum PortEvidence {
 }
 
 /// Where nothing declares a port: the port, and what tells of it.
-fn guessed_port(view: &ServiceView, project: &AppProject) -> Option<(u16, String)> {
+fn guessed_port(view: &ProjectService, project: &AppProject) -> Option<(u16, String)> {
     let environment = project.environment(&view.keys);
     let in_key = |key, pattern| find(pattern, &view.line(project, key)?);
     let by_image = IMAGE_PORTS
@@ -90,7 +90,11 @@ fn guessed_port(view: &ServiceView, project: &AppProject) -> Option<(u16, String
 }
 
 /// The port to which the removed proxy, or one outside the project, led.
-pub(super) fn routed_port(project: &AppProject, view: &ServiceView, routes: &str) -> Option<u16> {
+pub(super) fn routed_port(
+    project: &AppProject,
+    view: &ProjectService,
+    routes: &str,
+) -> Option<u16> {
     let by_name = find(
         &format!(r"[\s/]{}:(\d+)", regex::escape(&view.name)),
         routes,
@@ -103,7 +107,7 @@ pub(super) fn routed_port(project: &AppProject, view: &ServiceView, routes: &str
 
 fn candidates<'v>(
     project: &AppProject,
-    views: &'v [ServiceView],
+    views: &'v [ProjectService],
     routes: &str,
 ) -> Vec<Candidate<'v>> {
     let (published, mut all) = (
@@ -154,9 +158,9 @@ fn candidates<'v>(
 
 pub(super) fn choose(
     project: &AppProject,
-    views: &[ServiceView],
+    views: &[ProjectService],
     routes: &str,
-    proposal: &mut Proposal,
+    proposal: &mut AppProposal,
 ) -> Result<()> {
     let (named, wanted) = (proposal.args.service.clone(), proposal.args.port);
     let is_named = |it: &Candidate<'_>| named.as_ref() == Some(&it.service.name);

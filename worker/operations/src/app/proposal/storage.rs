@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::frameworks::{CodeFact, Topic, code};
-use super::service_view::ServiceView;
-use super::{AppProject, ClusterTraits, Proposal, settings};
+use super::project_service::ProjectService;
+use super::{AppProject, AppProposal, ClusterTraits, settings};
 use crate::app::compose_file::{flow, items};
 use crate::app::names::{file_name, label, normalized, relative};
 use crate::app::options::AppDatabase;
@@ -17,9 +17,9 @@ const DATABASE_PART: &str = r"^(?:DJANGO_)?(?:DB|SQL|POSTGRES|DATABASE|MYSQL)_(H
 
 pub(super) fn propose(
     project: &AppProject,
-    application: &ServiceView,
+    application: &ProjectService,
     cluster: &ClusterTraits,
-    proposal: &mut Proposal,
+    proposal: &mut AppProposal,
 ) {
     let (mut received, read) = (
         settings::received(project, application),
@@ -94,7 +94,7 @@ pub(super) fn propose(
 
 /// The database that the code can be told of, and the file that asks for it.
 fn database<'a>(
-    application: &'a ServiceView,
+    application: &'a ProjectService,
     read: &BTreeMap<String, String>,
     cluster: &ClusterTraits,
 ) -> Option<(AppDatabase, &'a str)> {
@@ -120,11 +120,11 @@ fn database<'a>(
 }
 
 fn describe_database(
-    application: &ServiceView,
+    application: &ProjectService,
     read: &BTreeMap<String, String>,
     received: &BTreeMap<String, String>,
     source: &str,
-    proposal: &mut Proposal,
+    proposal: &mut AppProposal,
 ) {
     let (code, is_mariadb) = (
         &application.code,
@@ -188,7 +188,7 @@ fn describe_database(
 }
 
 /// The application's folder in the container.
-fn home(application: &ServiceView) -> Option<PathBuf> {
+fn home(application: &ProjectService) -> Option<PathBuf> {
     let stage = &application.stage;
     let home = stage
         .context_at
@@ -201,9 +201,9 @@ fn home(application: &ServiceView) -> Option<PathBuf> {
 /// Gives the fact's folder a volume unless it has one, and returns its path in the container.
 fn keep(
     project: &AppProject,
-    application: &ServiceView,
+    application: &ProjectService,
     fact: &CodeFact,
-    proposal: &mut Proposal,
+    proposal: &mut AppProposal,
 ) -> Option<PathBuf> {
     let compose = &project.compose;
     let written = items(&application.keys, "volumes")
@@ -311,7 +311,7 @@ fn keep(
     Some(folder)
 }
 
-fn migration(project: &AppProject, application: &ServiceView, proposal: &mut Proposal) {
+fn migration(project: &AppProject, application: &ProjectService, proposal: &mut AppProposal) {
     let code = &application.code;
     let Some(fact) = code
         .first(Topic::Migration)

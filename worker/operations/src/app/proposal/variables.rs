@@ -9,9 +9,9 @@ use windlass_model::model::compose_syntax::{is_password, variables_in};
 use super::frameworks::Topic;
 use super::missing::MissingAnswer;
 use super::project::unset;
-use super::service_view::ServiceView;
+use super::project_service::ProjectService;
 use super::values::{self, VariableRole};
-use super::{AppProject, Proposal};
+use super::{AppProject, AppProposal};
 use crate::app::compose_file::{EnvironmentEntry, flow, literal};
 use crate::app::ports;
 use crate::app::words::{find, has_word, is_match};
@@ -26,8 +26,8 @@ pub(super) enum ValueOrigin {
 }
 
 pub(super) struct ValueReview<'a> {
-    application: &'a ServiceView,
-    pub(super) proposal: &'a mut Proposal,
+    application: &'a ProjectService,
+    pub(super) proposal: &'a mut AppProposal,
     /// The passwords that both a backend and a client get from variables, and that can so be replaced.
     shared: BTreeSet<String>,
     /// Those of them that are also the name of a user or database.
@@ -42,8 +42,8 @@ pub(super) struct ValueReview<'a> {
 
 pub(super) fn complete(
     project: &mut AppProject,
-    application: &ServiceView,
-    proposal: &mut Proposal,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
 ) -> Result<()> {
     if !proposal.args.guesses {
         return Ok(());
@@ -134,8 +134,8 @@ pub(super) fn complete(
 impl<'a> ValueReview<'a> {
     pub(super) fn new(
         project: &AppProject,
-        application: &'a ServiceView,
-        proposal: &'a mut Proposal,
+        application: &'a ProjectService,
+        proposal: &'a mut AppProposal,
     ) -> Self {
         let [
             mut of_servers,

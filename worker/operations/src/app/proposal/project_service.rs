@@ -15,7 +15,7 @@ use crate::app::names::{file_name, normalized};
 use crate::app::source::AppSource;
 
 /// A service, with what its Dockerfile and its sources tell.
-pub(super) struct ServiceView {
+pub(super) struct ProjectService {
     pub(super) name: String,
     pub(super) keys: Written,
     /// The image that it runs, or that its own descends from.
@@ -33,7 +33,7 @@ pub(super) struct ServiceView {
     pub(super) code: CodeFacts,
 }
 
-impl ServiceView {
+impl ProjectService {
     pub(super) fn read(
         source: &AppSource,
         project: &AppProject,
