@@ -2,6 +2,7 @@
 
 use anyhow::ensure;
 use clap::Subcommand;
+use windlass_model::ids::NodeName;
 use windlass_operations::copies::update::GivenBases;
 
 #[derive(Debug, Clone, Subcommand)]
@@ -13,6 +14,9 @@ pub(crate) enum ComponentCommand {
         /// As `windlass component list` shows them.
         #[arg(required = true, value_name = "NAME")]
         names: Vec<String>,
+        /// Also give these nodes the components' roles, and generate the secrets.
+        #[arg(long, value_name = "NODES", value_delimiter = ',')]
+        on: Vec<NodeName>,
     },
     /// Shows your changes to the copies, or with --new what an update brings.
     Diff {

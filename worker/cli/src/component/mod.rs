@@ -10,10 +10,12 @@ mod show;
 
 use anyhow::{Result, ensure};
 use windlass_adapters::git::checkout;
+use windlass_model::ids::NodeName;
 use windlass_model::pin::{ComponentPin, is_unresolved};
 use windlass_model::yaml::nearest;
 use windlass_operations::copies::installed::installed;
 use windlass_operations::copies::update::CopyUpdater;
+use windlass_operations::node::roles;
 use windlass_report::report::escape::clean;
 
 use super::session::Session;
@@ -55,10 +57,7 @@ pub(super) fn run(
     }
     match command {
         ComponentCommand::List => list::run(output, &updater),
-        ComponentCommand::Add { names } => {
-            names.iter().try_for_each(|name| shipped(&updater, name))?;
-            change::add(output, &updater, names)
-        }
+        ComponentCommand::Add { names, on } => add(session, files, &updater, names, on),
         ComponentCommand::Diff { names, new } => {
             names.iter().try_for_each(|name| copied(&updater, name))?;
             diff::run(output, &updater, names, *new)
@@ -86,6 +85,20 @@ pub(super) fn run(
             pin::pin(output, &updater, names)
         }
     }
+}
+
+fn add(
+    session: &Session<'_>,
+    files: &BuiltInFiles,
+    updater: &CopyUpdater<'_, '_>,
+    names: &[String],
+    nodes: &[NodeName],
+) -> Result<Exit> {
+    names.iter().try_for_each(|name| shipped(updater, name))?;
+    if nodes.is_empty() {
+        return change::add(session.output, updater, names);
+    }
+    roles::add_with_components(session, files, names, nodes).map(|()| Exit::Done)
 }
 
 fn shipped(updater: &CopyUpdater<'_, '_>, name: &str) -> Result<()> {

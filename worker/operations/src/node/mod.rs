@@ -3,5 +3,6 @@
 pub mod add;
 mod options;
 pub mod remove;
+pub mod roles;
 
 pub use options::{NodeAddition, NodeRemoval};
