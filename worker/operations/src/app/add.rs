@@ -5,7 +5,6 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use windlass_model::codes::definitions::STACK_VARIABLE;
-use windlass_model::encrypted_secrets;
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::{self, Model};
 use windlass_report::report::findings;
@@ -21,7 +20,7 @@ use super::options::{AppAddition, AppDatabase};
 use super::proposal::{self, ClusterTraits, Project, Proposal, missing};
 use super::sealing::StackSecrets;
 use super::source::{self, AppRecipe, AppSource};
-use super::{import, paths, placement, ports, site, stored, summary, wiring};
+use super::{import, paths, placement, ports, provenance, site, stored, summary, wiring};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::remote_worker;
@@ -75,12 +74,7 @@ fn propose(
             change.below(&format!("stacks/{name}")).is_empty(),
             "stacks/{name} already exists: give another --name, or release a new version with `windlass app release {name}`"
         );
-        let existing = encrypted_secrets::all(change.snapshot());
-        let secrets = StackSecrets {
-            stack: name.to_string(),
-            existing: existing.map(|secret| secret.name.to_owned()).collect(),
-            ..StackSecrets::default()
-        };
+        let secrets = StackSecrets::of(name.as_str(), change.snapshot());
         let (proposal, project) = proposal::make(&source, &args, secrets, &cluster)?;
         if proposal.missing.is_empty() {
             return Ok((source, proposal, project));
@@ -104,6 +98,10 @@ fn add(
     draft.copy.root.clone_from(&source.root);
     let mut compose = compose_file(&mut draft, source, project)?;
     record_source(session, &draft, source, &mut compose)?;
+    provenance::record_release(&mut compose, &draft.copy)?;
+    if let AppRecipe::Compose(file) = &source.recipe {
+        provenance::record_compose(&mut compose, &source.root, &source.shown(file))?;
+    }
     wiring::connect(&draft, &mut compose)?;
     let port = ports::publish(&proposal.site, &mut draft.notes, &mut compose, &before)?;
     site::write(&mut draft, &mut change, &before, port)?;

@@ -95,10 +95,7 @@ pub(super) fn compose(
         }
     }
     let (mut changes, further) = settings(draft, &application, &is_variable);
-    let moved = used
-        .iter()
-        .filter(|path| !path.node.is_map() && path.usage != PathUse::Sources);
-    changes.extend(moved.filter_map(|path| Some((path.node.clone(), path.rewritten.clone()?))));
+    changes.extend(moved(&used));
     changes.extend(pinned_contexts(&compose)?);
     compose.replace(changes)?;
     seal_environment(draft, &mut compose)?;
@@ -216,11 +213,7 @@ fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath)
     match &path.usage {
         PathUse::Context { .. } => build_here(compose, path)?,
         PathUse::Sources => {
-            let service = compose.service(user)?;
-            let kept = items(&service, "volumes").iter().filter(|item| {
-                short_or(item, "source").and_then(|node| node.text()) != path.node.text()
-            });
-            compose.set(user, "volumes", &list(kept.map(flow)))?;
+            unmount(compose, path)?;
             let words = "{} no longer mounts {}, because its image has the sources. What it writes there is not kept.";
             draft.notes.push(Text::fill(words, [user, &shown]));
         }
@@ -250,8 +243,23 @@ fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath)
     Ok(())
 }
 
+/// The new texts of the paths that have another place in the stack.
+pub(super) fn moved(used: &[UsedPath]) -> impl Iterator<Item = (Written, String)> {
+    used.iter()
+        .filter(|path| !path.node.is_map() && path.usage != PathUse::Sources)
+        .filter_map(|path| Some((path.node.clone(), path.rewritten.clone()?)))
+}
+
+pub(super) fn unmount(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
+    let service = compose.service(&path.user)?;
+    let kept = items(&service, "volumes")
+        .iter()
+        .filter(|item| short_or(item, "source").and_then(|node| node.text()) != path.node.text());
+    compose.set(&path.user, "volumes", &list(kept.map(flow)))
+}
+
 /// Beside `build`, `image` names the result, which other services may use. No registry has it.
-fn build_here(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
+pub(super) fn build_here(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
     if path.node.is_map() {
         compose.set_in_build(&path.user, "context", format!("./{}", path.to))?;
     }

@@ -1,29 +1,40 @@
 //! `windlass app`: writes an application's definitions, and changes its version.
 
 pub mod add;
+mod advice;
 mod compose_file;
 mod copy;
+mod delivery;
 mod dockerfile;
+mod document;
 mod draft;
+pub mod env;
 mod env_file;
 mod folder;
 mod git_source;
 mod image;
 mod import;
+pub mod list;
 mod locate;
 mod names;
 mod options;
+pub mod own_checkout;
 mod paths;
 pub(crate) mod placement;
 mod ports;
 mod proposal;
+mod provenance;
 pub mod release;
+pub mod remove;
+pub mod rollback;
 mod sealing;
 mod site;
 mod source;
 mod stored;
 mod summary;
+pub mod sync;
 mod wiring;
 mod words;
 
+pub use delivery::AppEdit;
 pub use options::{AppAddition, AppDatabase, AppRelease};

@@ -4,10 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, ensure};
+use windlass_model::encrypted_secrets;
 use windlass_model::model::compose_syntax::{
     expanded, first_assignment, is_password, variables_in,
 };
+use windlass_model::model::is_confidential_line;
 use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::Snapshot;
 
 use super::env_file::EnvFile;
 use super::words::{has_word, is_match};
@@ -36,6 +39,15 @@ pub(super) struct StackSecrets {
 }
 
 impl StackSecrets {
+    pub(super) fn of(stack: &str, snapshot: &Snapshot) -> Self {
+        let existing = encrypted_secrets::all(snapshot);
+        Self {
+            stack: stack.to_owned(),
+            existing: existing.map(|secret| secret.name.to_owned()).collect(),
+            ..Self::default()
+        }
+    }
+
     /// Secrets are shared by the cluster, so the name begins with the stack's.
     pub(super) fn name_for(&self, variable: &str) -> String {
         let lead = if self.stack.starts_with(char::is_numeric) {
@@ -135,6 +147,22 @@ pub(super) fn is_readable(file: &EnvFile) -> bool {
 
 pub(super) fn is_secret(name: &str, value: &str) -> bool {
     is_password(name, value) || has_login(value)
+}
+
+/// A value in Compose's syntax, for the terminal. If it may hold a password, only its variables show.
+pub(super) fn shown(name: &str, value: &str) -> String {
+    let used = Vec::from_iter(variables_in(value).map(|name| format!("${{{name}}}")));
+    let rest = used
+        .iter()
+        .fold(value.to_owned(), |rest, used| rest.replace(used, ""));
+    let may_be_secret = is_secret(name, &rest)
+        || is_confidential_line(&format!("{name}={rest}"))
+        || is_match(r#"[ "]-p\w|redis-cli.* -a"#, &rest);
+    match (may_be_secret && !rest.is_empty(), used.is_empty()) {
+        (false, _) => value.to_owned(),
+        (true, true) => "(hidden)".to_owned(),
+        (true, false) => format!("(hidden, with {})", used.join(", ")),
+    }
 }
 
 fn is_harmless(name: &str, value: &str) -> bool {

@@ -107,3 +107,9 @@ fn replace_greeting(change: &mut RepoChange, host: &str) -> Result<Option<Text>>
     }
     Ok(Some(Text::fill("{} no longer shows the greeting.", [host])))
 }
+
+/// Whether the site or forward in this file has the stack as its target.
+pub(super) fn leads_to(change: &RepoChange, file: &str, stack: &str) -> bool {
+    let keys = yaml_edit::get(&change.text(file).unwrap_or_default(), &[]).unwrap_or_default();
+    keys["on"]["stack"] == stack || keys["to"]["stack"] == stack
+}

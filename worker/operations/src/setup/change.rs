@@ -240,7 +240,8 @@ impl RepoChange {
         Ok(paths.into_iter().map(str::to_owned).collect())
     }
 
-    fn paths(&self) -> Vec<&str> {
+    /// The files that change.
+    pub(crate) fn paths(&self) -> Vec<&str> {
         let (before, after) = (&self.before.entries, &self.after.entries);
         let all: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
         let pins = [&*self.before, &self.after].map(PinExpansion::of);

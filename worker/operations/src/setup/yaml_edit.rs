@@ -138,6 +138,30 @@ pub(crate) fn remove_key(text: &str, path: &[&str], key: &str) -> Result<String>
     verified(text, path, &Value::Object(map), edited)
 }
 
+/// Sets or removes a key where it is written, also in an anchor. The value's further lines are
+/// indented from its key. The caller must verify the result.
+pub(crate) fn unverified(text: &str, path: &[&str], value: Option<&str>) -> Option<String> {
+    let outline = YamlOutline::new(text);
+    let (key, above) = path.split_last()?;
+    let map = outline.find(above)?.value;
+    let Some(value) = value else {
+        let entries = outline.entries(&map);
+        let index = entries
+            .iter()
+            .position(|entry| outline.value_of(entry, key).is_some())?;
+        return without_entry(text, above, index, "{}");
+    };
+    if !value.starts_with('\n') {
+        return with_value(text, path, value);
+    }
+    let lines = value.replace(
+        '\n',
+        &format!("\n{}", " ".repeat(outline.column(map.start))),
+    );
+    let edited = with_value(text, path, &lines).filter(|_| !outline.is_flow(&map))?;
+    Some(edited.replace(&format!(" {lines}"), &lines))
+}
+
 /// A text as a value, in quotes where YAML would read something else.
 pub(crate) fn scalar(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._/@".contains(c);

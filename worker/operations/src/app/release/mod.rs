@@ -10,8 +10,9 @@ use windlass_model::model::compose_syntax::{COMPOSE_FILES, expanded, variables_i
 use windlass_model::model::{self, Model};
 use windlass_model::yaml::Written;
 use windlass_report::report::escape::clean;
-use windlass_report::report::message::{Level, Message, Text};
+use windlass_report::report::message::{Level, Message, Step, Text};
 
+use super::advice::git_in;
 use super::compose_file::{ComposeFile, context, is_built, literal};
 use super::copy::{FolderCopy, SourceStorage};
 use super::env_file::EnvFile;
@@ -23,11 +24,14 @@ use crate::checkout::Checkout;
 use crate::remote_worker;
 use crate::setup::change::{RepoChange, roll_step};
 use crate::setup::source_branch;
+use crate::shell_word::quoted;
 
-struct ReleasedStack {
-    folder: String,
-    compose: ComposeFile,
-    dotenv: EnvFile,
+pub(super) struct ReleasedStack {
+    pub(super) folder: String,
+    pub(super) compose: ComposeFile,
+    pub(super) dotenv: EnvFile,
+    /// Whether the released commit has another Compose file than the stack took over.
+    needs_sync: bool,
 }
 
 pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
@@ -66,6 +70,9 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
     };
     let mut message = Message::new(Level::Fine, Text::fill(words, [&stack.folder, &version]));
     message.about.extend(interruptions);
+    message
+        .options
+        .extend(stack.needs_sync.then(|| sync_step(args)));
     stored::retain(session.repo(), copy.pins.values())?;
     let push_sources =
         source_branch::install_hook(session.repo(), remote_worker::remote(session.repo()))?;
@@ -77,13 +84,18 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
     } else if is_changed {
         message = push_sources
             .into_iter()
-            .chain([roll_step(args.no_commit)])
+            .chain([roll_step(args.no_commit).command(git_in(session.repo(), "push"))])
             .fold(message, Message::step);
     }
     session
         .console()
         .text(&session.console().layout().message(&message));
     Ok(())
+}
+
+fn sync_step(args: &AppRelease) -> Step {
+    let command = format!("windlass app sync {} {}", args.name, quoted(&args.version));
+    Step::new("Its Compose file has changed. Review and take over the changes:").command(command)
 }
 
 /// Of the services whose image changes, without those that only work in the background.
@@ -100,7 +112,7 @@ fn interruptions(before: &Model, change: &RepoChange, name: &str) -> Result<Vec<
 }
 
 impl ReleasedStack {
-    fn open(change: &RepoChange, name: &str) -> Result<Self> {
+    pub(super) fn open(change: &RepoChange, name: &str) -> Result<Self> {
         let folder = format!("stacks/{name}");
         let mut files = COMPOSE_FILES.iter().map(|file| format!("{folder}/{file}"));
         let file = files.find(|file| change.has(file));
@@ -113,11 +125,12 @@ impl ReleasedStack {
             folder,
             compose,
             dotenv,
+            needs_sync: false,
         })
     }
 
     /// A key of `x-source`.
-    fn source(&self, key: &str) -> Option<String> {
+    pub(super) fn source(&self, key: &str) -> Option<String> {
         self.compose.field(self.compose.tree.get("x-source")?, key)
     }
 
@@ -215,7 +228,7 @@ impl ReleasedStack {
     }
 
     /// The assignment in `.env` that turns a value such as `shop:${TAG}` into `new`.
-    fn through_variable(&self, node: &Written, new: &str) -> Option<(String, String)> {
+    pub(super) fn through_variable(&self, node: &Written, new: &str) -> Option<(String, String)> {
         let (text, mut variables) = (node.text()?, self.compose.variables.clone());
         let variable = variables_in(text).last()?.to_owned();
         variables.insert(variable.clone(), "\0".to_owned());

@@ -14,6 +14,7 @@ use crate::app::folder::read_text;
 use crate::app::git_source::GitContext;
 use crate::app::names::{file_name, folder_of, is_dockerfile};
 use crate::app::paths::{self, PathUse, UsedPath};
+use crate::app::provenance;
 use crate::app::stored::{self, BuildSources};
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
@@ -21,7 +22,7 @@ use crate::setup::git;
 
 impl ReleasedStack {
     /// The contexts with stored sources, each with its Dockerfile. `service` limits them to its folder.
-    pub(super) fn stored(&self, service: Option<&str>) -> Vec<(String, String)> {
+    pub(in crate::app) fn stored(&self, service: Option<&str>) -> Vec<(String, String)> {
         let parsed = |keys: &Written| {
             GitContext::parse(&self.compose.origin(keys)?).filter(|it| it.stored_tree().is_some())
         };
@@ -39,10 +40,14 @@ impl ReleasedStack {
             .collect()
     }
 
-    pub(super) fn repository_at(&self, session: &Checkout, revision: &str) -> Result<GitContext> {
+    pub(in crate::app) fn repository_at(
+        &self,
+        session: &Checkout,
+        revision: &str,
+    ) -> Result<GitContext> {
         let url = self
             .source("repository")
-            .context("the stack has no `x-source`: give a folder, or URL#BRANCH")?;
+            .context("the stack has no `x-source.repository`: give a folder, or URL#BRANCH")?;
         let mut remote = GitContext {
             url,
             revision: revision.to_owned(),
@@ -158,6 +163,16 @@ impl ReleasedStack {
         }
         self.compose.set_contexts(&pinned)?;
         change.put(&self.compose.path, &self.compose.text);
+        if !change.paths().is_empty() {
+            provenance::record_release(&mut self.compose, copy)?;
+            change.put(&self.compose.path, &self.compose.text);
+        }
+        let blob = self
+            .source("file")
+            .and_then(|file| provenance::blob(&copy.root, &file));
+        self.needs_sync = blob
+            .zip(self.source("compose_blob"))
+            .is_some_and(|(new, old)| new != old);
         Ok(())
     }
 

@@ -1,0 +1,57 @@
+//! Commits a change to an application, and pushes it or names the next step.
+
+use anyhow::{Context as _, Result};
+use windlass_report::report::message::Message;
+
+use super::advice::git_in;
+use super::release::ReleasedStack;
+use crate::checkout::Checkout;
+use crate::remote_worker;
+use crate::setup::change::{RepoChange, roll_step};
+use crate::setup::source_branch;
+
+pub struct AppEdit<'a> {
+    pub session: &'a Checkout,
+    pub name: &'a str,
+    pub push: bool,
+}
+
+impl AppEdit<'_> {
+    pub(super) fn open(&self) -> Result<(RepoChange, ReleasedStack)> {
+        let change = RepoChange::open(self.session)?;
+        change.text("cluster.yaml")?;
+        let stack = ReleasedStack::open(&change, self.name)?;
+        change.refuse_uncommitted_in(&[&stack.folder])?;
+        Ok((change, stack))
+    }
+
+    /// The change must be verified.
+    pub(super) fn deliver(
+        &self,
+        change: RepoChange,
+        subject: &str,
+        mut message: Message,
+    ) -> Result<()> {
+        let (repo, console) = (self.session.repo(), self.session.console());
+        change.refuse_uncommitted()?;
+        let is_changed = !change.apply(Some(subject))?.is_empty();
+        if !is_changed {
+            message.headline = "Nothing has changed.".into();
+        }
+        let push_sources = source_branch::install_hook(repo, remote_worker::remote(repo))?;
+        if self.push {
+            // Repeating a rollback would go back further.
+            remote_worker::push(repo).context(
+                "the change is committed, but not pushed. If the branch has moved, run `git pull --rebase` and `git push` in the cluster's checkout",
+            )?;
+            message = message.about("The commit is pushed.");
+        } else if is_changed {
+            message.steps.extend(push_sources);
+            message
+                .steps
+                .push(roll_step(false).command(git_in(repo, "push")));
+        }
+        console.text(&console.layout().message(&message));
+        Ok(())
+    }
+}

@@ -1,0 +1,215 @@
+//! `windlass app rollback`: takes an application's earlier images and sources from the cluster's
+//! history. Its settings and its database images stay.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use git2::{Oid, Repository};
+use windlass_model::model::compose_syntax::COMPOSE_FILES;
+use windlass_report::report::escape::clean;
+use windlass_report::report::message::{Level, Message, Text};
+
+use super::compose_file::{ComposeFile, is_built, items, literal, short_or};
+use super::delivery::AppEdit;
+use super::env_file::EnvFile;
+use super::names::normalized;
+use super::paths::{self, PathUse};
+use super::release::ReleasedStack;
+use super::{image, placement, provenance};
+use crate::setup::change::RepoChange;
+use crate::setup::git;
+
+const SEARCHED_COMMITS: &str = "--max-count=200";
+
+/// A stack in one commit of the cluster.
+struct StackVersion {
+    compose: ComposeFile,
+    /// Each service's image or build context.
+    origins: BTreeMap<String, String>,
+    /// By their paths in the stack's folder, without env files.
+    files: BTreeMap<String, Oid>,
+}
+
+/// `to` is a revision of the cluster's repository.
+pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
+    let (mut change, mut stack) = edit.open()?;
+    let dir = edit.session.repo().join(&stack.folder);
+    let repository = Repository::discover(&dir)?;
+    let now = StackVersion::read(&repository, &dir, "HEAD")?;
+    let target = match to {
+        Some(rev) => StackVersion::read(&repository, &dir, rev)
+            .with_context(|| format!("{rev} is no commit of the cluster with {}", stack.folder))?,
+        None => previous(&repository, &dir)?
+            .with_context(|| format!("this clone has no earlier version of {}", edit.name))?,
+    };
+    let mut replaced = restore_origins(&mut stack, &mut change, &now, &target)?;
+    if !replaced.is_empty() || now.source("commit") != target.source("commit") {
+        // A release of sources replaces the mounted files too.
+        let used = paths::used(&now.compose, &dir).into_iter();
+        let mounted = used
+            .filter(|it| it.usage == PathUse::Mounted)
+            .map(|it| it.to);
+        replaced.extend(mounted.filter(|path| target.below(path).next().is_some()));
+    }
+    for path in &replaced {
+        for (file, _) in now.below(path) {
+            change.delete(&format!("{}/{file}", stack.folder));
+        }
+        for (file, id) in target.below(path) {
+            change.put(
+                &format!("{}/{file}", stack.folder),
+                repository.find_blob(*id)?.content(),
+            );
+        }
+    }
+    for key in provenance::OF_RELEASE {
+        provenance::set(&mut stack.compose, key, target.source(key).as_deref())?;
+    }
+    change.put(&stack.compose.path, &stack.compose.text);
+    change.verify(edit.session)?;
+    let model = change.model()?;
+    let version = match target.source("commit") {
+        Some(id) => clean(&format!("{id:.7}")),
+        None => clean(
+            placement::stack(&model, edit.name)["version"]
+                .as_str()
+                .unwrap_or_default(),
+        ),
+    };
+    let headline = Text::fill("{} is back at the version {}.", [&stack.folder, &version]);
+    let message =
+        Message::new(Level::Fine, headline).about("Its variables and data stay as they are.");
+    edit.deliver(
+        change,
+        &format!("Roll back {} to {version}", edit.name),
+        message,
+    )
+}
+
+/// A return to a version drops those after it, so a second rollback does not undo the first.
+fn previous(repository: &Repository, dir: &Path) -> Result<Option<StackVersion>> {
+    let commits = git::run(
+        dir,
+        &[
+            "rev-list",
+            "--first-parent",
+            SEARCHED_COMMITS,
+            "HEAD",
+            "--",
+            ".",
+        ],
+    )?;
+    let mut versions: Vec<StackVersion> = Vec::new();
+    for commit in commits.lines().rev() {
+        let Ok(version) = StackVersion::read(repository, dir, commit) else {
+            continue;
+        };
+        if let Some(index) = versions.iter().rposition(|other| other.is_like(&version)) {
+            versions.truncate(index);
+        }
+        versions.push(version);
+    }
+    Ok(versions.into_iter().nth_back(1))
+}
+
+/// Returns the build contexts that change, old and new.
+fn restore_origins(
+    stack: &mut ReleasedStack,
+    change: &mut RepoChange,
+    now: &StackVersion,
+    target: &StackVersion,
+) -> Result<Vec<String>> {
+    let (mut images, mut contexts, mut replaced) = (Vec::new(), Vec::new(), Vec::new());
+    for (name, origin) in &now.origins {
+        // A service that was added since follows those with its image.
+        let alike = now
+            .origins
+            .keys()
+            .filter(|other| now.origins[*other] == *origin);
+        let mut names = [name].into_iter().chain(alike);
+        let Some((known, old)) = names.find_map(|name| target.origins.get_key_value(name)) else {
+            continue;
+        };
+        if old == origin && now.below(origin).eq(target.below(old)) {
+            continue;
+        }
+        let service = stack.compose.service(name)?;
+        ensure!(
+            is_built(&service) == is_built(&target.compose.service(known)?),
+            "{name} has changed between `image` and `build`: revert that commit instead"
+        );
+        let Some(node) = service.get("image").filter(|_| !is_built(&service)) else {
+            contexts.push((name.clone(), old.clone()));
+            replaced.extend([origin.clone(), old.clone()]);
+            continue;
+        };
+        if let Some((variable, value)) = stack.through_variable(node, old) {
+            stack.dotenv.set(&variable, &value);
+            change.put(&format!("{}/.env", stack.folder), stack.dotenv.text());
+        } else {
+            images.push((node.clone(), literal(old)));
+        }
+    }
+    stack.compose.replace(images)?;
+    stack.compose.set_contexts(&contexts)?;
+    Ok(replaced)
+}
+
+impl StackVersion {
+    fn read(repository: &Repository, dir: &Path, rev: &str) -> Result<Self> {
+        let listed = git::run(dir, &["ls-tree", "-rz", "--end-of-options", rev])?;
+        let mut files = BTreeMap::from_iter(listed.split('\0').filter_map(|entry| {
+            let (about, path) = entry.split_once('\t')?;
+            Some((
+                path.to_owned(),
+                Oid::from_str(about.rsplit(' ').next()?).ok()?,
+            ))
+        }));
+        let mut take = |path: &str| {
+            let blob = repository.find_blob(files.remove(path)?).ok()?;
+            Some(String::from_utf8_lossy(blob.content()).into_owned())
+        };
+        let text = COMPOSE_FILES.into_iter().find_map(&mut take);
+        let mut compose = ComposeFile::parse(rev, text.context("there is no Compose file")?)?;
+        compose.variables = EnvFile::parse(".env", &take(".env").unwrap_or_default())?.values();
+        let mut origins = BTreeMap::new();
+        for (name, service) in compose.services() {
+            let env_files = items(&service, "env_file").iter();
+            for path in env_files.filter_map(|item| compose.value(short_or(item, "path")?)) {
+                files.remove(path.trim_start_matches("./"));
+            }
+            // An older database may be unable to read its files.
+            let origin = compose
+                .origin(&service)
+                .filter(|it| is_built(&service) || !image::is_backend(it));
+            origins.extend(origin.map(|origin| (name, origin)));
+        }
+        Ok(Self {
+            compose,
+            origins,
+            files,
+        })
+    }
+
+    fn source(&self, key: &str) -> Option<String> {
+        self.compose.field(self.compose.tree.get("x-source")?, key)
+    }
+
+    fn below(&self, path: &str) -> impl Iterator<Item = (&String, &Oid)> {
+        let path = normalized(Path::new(path));
+        self.files
+            .iter()
+            .filter(move |(file, _)| Path::new(file).starts_with(&path))
+    }
+
+    /// Adding or removing a service makes no new version.
+    fn is_like(&self, other: &Self) -> bool {
+        let commits = self.source("commit").zip(other.source("commit"));
+        commits.is_none_or(|(own, theirs)| own == theirs)
+            && self.origins.iter().all(|(name, own)| {
+                let theirs = other.origins.get(name);
+                theirs.is_none_or(|theirs| own == theirs && self.below(own).eq(other.below(own)))
+            })
+    }
+}

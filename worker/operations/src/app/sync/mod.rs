@@ -1,0 +1,105 @@
+//! `windlass app sync`: takes over an application's changed Compose file, with the sources of the
+//! same commit. Such a file can grant root on the nodes, so the owner sees the difference first.
+
+mod difference;
+mod intake;
+mod merge;
+mod upstream;
+
+use anyhow::{Result, ensure};
+use serde_json::Value;
+use windlass_report::report::message::{Level, Message, Text};
+
+use super::delivery::AppEdit;
+use super::release::ReleasedStack;
+use super::sealing::StackSecrets;
+use super::{document, placement, provenance, stored};
+use crate::setup::change::RepoChange;
+use intake::FileIntake;
+use upstream::UpstreamFile;
+
+pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bool) -> Result<()> {
+    let session = edit.session;
+    let (mut change, mut stack) = edit.open()?;
+    let model = change.model()?;
+    let scratch = tempfile::tempdir()?;
+    let source = source.unwrap_or_else(|| upstream::default_branch(&stack));
+    let upstream = UpstreamFile::find(session, &stack, source, scratch.path())?;
+    let subject = format!("Take over the Compose file of {}", edit.name);
+    let headline = Text::fill("{} has the changes of {}.", [&stack.folder, &upstream.file]);
+    let message = Message::new(Level::Fine, headline);
+    if base.is_none()
+        && provenance::blob(&upstream.root, &upstream.file) == stack.source("compose_blob")
+    {
+        return edit.deliver(change, &subject, message);
+    }
+    let ours = document::data(&stack.compose.tree);
+    let (theirs, used) = upstream.current(&stack)?;
+    let (mut merged, kept) = merge::stack(&upstream.base(&stack, base)?, &theirs, &ours);
+    let mut secrets = StackSecrets::of(edit.name, change.snapshot());
+    intake::seal(&[], &mut merged, &ours, &mut secrets);
+    document::rewrite(&mut stack.compose, &merged)?;
+    let intake = FileIntake {
+        upstream: &upstream,
+        used: &used,
+        stack: &mut stack,
+        change: &mut change,
+        secrets: &mut secrets,
+    };
+    let copy = intake.run(session.repo())?;
+    provenance::record_release(&mut stack.compose, &copy)?;
+    provenance::record_compose(&mut stack.compose, &upstream.root, &upstream.file)?;
+    change.put(&stack.compose.path, &stack.compose.text);
+    for (name, value) in &secrets.values {
+        change.put_secret(&model, name, value)?;
+    }
+    let mut notes = copy.notes();
+    if change.model().is_err() {
+        // New volumes join the stack's other data.
+        let services = document::pairs(&ours["services"]);
+        let node = services
+            .values()
+            .find_map(|keys| keys["x-node"].as_str()?.parse().ok());
+        notes.extend(placement::pin_new(
+            &mut change,
+            &stack.compose.path,
+            node.as_ref(),
+        )?);
+    }
+    change.make_secrets(session)?;
+    change.verify(session)?;
+    show(edit, &change, &ours, &notes, &kept)?;
+    ensure!(
+        yes || session.console().confirm("Take this over?"),
+        "nothing was changed"
+    );
+    stored::retain(session.repo(), copy.pins.values())?;
+    edit.deliver(change, &subject, message)
+}
+
+fn show(
+    edit: &AppEdit<'_>,
+    change: &RepoChange,
+    before: &Value,
+    notes: &[Text],
+    kept: &[String],
+) -> Result<()> {
+    let layout = edit.session.console().layout();
+    let after = document::data(&ReleasedStack::open(change, edit.name)?.compose.tree);
+    let mut text = difference::text(before, &after) + "\n";
+    let files = Text::from("Changed files: ")
+        .join(Text::list(change.paths(), 30))
+        .ended();
+    text.extend(
+        notes
+            .iter()
+            .chain([&files])
+            .map(|note| layout.paragraph(note)),
+    );
+    for key in kept {
+        let words = "{} has changed in both files, and stays as the stack has it.";
+        text += &layout.beside("warning: ", &Text::fill(words, [key]));
+    }
+    edit.session.console().text(&text);
+    Ok(())
+}
