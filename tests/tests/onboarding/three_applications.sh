@@ -99,6 +99,20 @@ send_only_changes() {
     visit links /news | has two
 }
 
+use_everyday_commands() {
+    windlass app list | has "links.example.org $(git -C ../links rev-parse --short=7 HEAD)"
+    windlass app logs board --tail 5
+    windlass app env links COLOUR=blue
+    windlass app remove ledger
+    windlass app rollback links --push --wait 2>&1 | has 'Rolled out'
+    windlass app restart links web
+    windlass app exec links web -- sh -c 'test ! -e news && env' </dev/null | has COLOUR=blue
+    if visit ledger /; then false; fi
+    windlass plan | has 'Nothing to do'
+    windlass retry
+    windlass status --wait
+}
+
 # As `rebuild` does: without the worker, the application's repository, or sources on the nodes.
 roll_from_a_fresh_clone() {
     git clone --quiet "root@${nodes[0]}:/srv/windlass/cluster.git" ~/fresh
@@ -115,7 +129,7 @@ roll_from_a_fresh_clone() {
 ssh-add -q ~/.ssh/servers
 git config --global user.name You
 git config --global user.email you@example.org
-for step in start_hub publish_sources add serve release_with_uploads keep_a_database_outside_the_volume send_only_changes roll_from_a_fresh_clone; do
+for step in start_hub publish_sources add serve release_with_uploads keep_a_database_outside_the_volume send_only_changes use_everyday_commands roll_from_a_fresh_clone; do
     echo "$SECONDS s: $step" | tee -a ~/printed
     $step
 done

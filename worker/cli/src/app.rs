@@ -1,6 +1,5 @@
 //! `windlass app` and its options.
 
-use std::io::IsTerminal as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -8,9 +7,10 @@ use anyhow::{Context as _, Result, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::{HostName, Label};
-use windlass_model::secrets::SecretText;
-use windlass_operations::app::{AppAddition, AppDatabase, AppRelease, add, release};
+use windlass_operations::app::{AppAddition, AppDatabase, AppRelease, add, own_checkout, release};
 
+use super::app_commands::{self, EverydayCommand};
+use super::app_variables::{check_names, secret};
 use super::options::Global;
 use super::output::Output;
 use super::session::Session;
@@ -23,7 +23,11 @@ pub(crate) enum AppCommand {
     /// It guesses from the application's files what no option gives. It contacts no node, and changes nothing after an error. The next roll deploys the application.
     Add(Box<AppAddArgs>),
     /// Commits a new version of an application, for all services that share its image.
+    ///
+    /// In the application's own checkout, NAME and VERSION are optional. Give -C with the cluster's checkout the first time.
     Release(AppReleaseArgs),
+    #[command(flatten)]
+    Everyday(EverydayCommand),
 }
 
 #[derive(Debug, Args)]
@@ -117,10 +121,10 @@ impl DatabaseChoice {
 #[derive(Debug, Args)]
 pub(crate) struct AppReleaseArgs {
     /// The application's name.
-    name: Label,
+    name: Option<Label>,
     /// For an image: a tag, digest or full name. For sources: their folder or Compose file, or a commit, branch or tag.
     #[arg(value_name = "VERSION")]
-    to: String,
+    to: Option<String>,
     /// A service with the image to change, if there are several candidates.
     #[arg(long)]
     service: Option<String>,
@@ -146,16 +150,25 @@ pub(super) fn run(
 ) -> Result<ExitCode> {
     match command {
         AppCommand::Add(args) => add::run(session, files, &addition(session.output, *args)?)?,
+        AppCommand::Everyday(command) => return app_commands::run(global, session, command),
         AppCommand::Release(args) => {
+            let is_own_checkout = args.to.is_none();
+            let (name, version) = match (args.name, args.to) {
+                (Some(name), Some(version)) => (name, version),
+                (name, _) => own_checkout::application(session, name)?,
+            };
             let options = AppRelease {
-                name: args.name,
-                version: args.to,
+                name,
+                version,
                 service: args.service,
                 pin: args.pin,
                 push: args.push,
                 no_commit: args.no_commit,
             };
             release::run(session, &options)?;
+            if is_own_checkout {
+                own_checkout::remember_cluster(session)?;
+            }
             if args.wait {
                 return wait::run(global, session.output, None);
             }
@@ -218,41 +231,6 @@ fn addition(output: &Output, args: AppAddArgs) -> Result<AppAddition> {
         node: args.node,
         no_commit: args.no_commit,
     })
-}
-
-/// Not left to clap, whose error would repeat a secret that was typed as `NAME=VALUE`.
-fn check_names<'a>(names: impl Iterator<Item = &'a String>) -> Result<()> {
-    let mut seen = Vec::new();
-    for name in names {
-        ensure!(
-            !name.is_empty()
-                && name
-                    .chars()
-                    .all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c)),
-            "a variable's name has only letters, digits, `_`, `.` and `-`. Only --env takes a value"
-        );
-        ensure!(!seen.contains(&name), "{name} is set twice");
-        seen.push(name);
-    }
-    Ok(())
-}
-
-/// Never an argument, which other users could read.
-fn secret(output: &Output, name: &str) -> Result<SecretText> {
-    let text = match std::env::var(name) {
-        Ok(text) => text,
-        Err(_) if std::io::stdin().is_terminal() => {
-            let line = output.ask_unseen(&format!("Type or paste {name}; it is not shown:"))?;
-            ensure!(
-                !line.starts_with("-----BEGIN "),
-                "this is the first of several lines: export {name} instead"
-            );
-            line
-        }
-        Err(_) => bail!("{name} is not in the environment, and there is no terminal to ask for it"),
-    };
-    ensure!(!text.trim().is_empty(), "{name} is empty");
-    Ok(SecretText::new(&text))
 }
 
 fn volume(text: &str) -> Result<(String, String)> {

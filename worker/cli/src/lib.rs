@@ -4,6 +4,8 @@
 
 mod adopt;
 mod app;
+mod app_commands;
+mod app_variables;
 pub mod args;
 mod backup;
 mod candidate;
@@ -106,6 +108,13 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
         ProgramCommand::RenderTrial | ProgramCommand::RenderRequest
     ) {
         libgit2::start_without_ca_bundle();
+        if matches!(cli.command, ProgramCommand::App(_))
+            && cli.global.repo.as_os_str() == "."
+            && !cli.global.repo.join("cluster.yaml").exists()
+            && let Some(cluster) = operations::app::own_checkout::remembered_cluster()
+        {
+            cli.global.repo = cluster;
+        }
         let Global { repo, access, .. } = &mut cli.global;
         owner_keys::add_defaults(repo, &mut access.identity, &mut access.age_identities);
     }
@@ -194,7 +203,7 @@ fn run_here(
         }
         ProgramCommand::Event(command) => event::run(output, &command),
         ProgramCommand::Retry { cluster, config } => {
-            worker::retry(output, &config.config, &cluster)
+            worker::retry(output, &config.config, cluster.as_deref())
         }
         ProgramCommand::Accept { commit, config } => worker::accept(output, &config.config, commit),
         ProgramCommand::AcceptRewind {

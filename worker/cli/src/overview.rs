@@ -7,7 +7,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         "Everyday",
         &[
             ("status", "Show what runs, and what needs attention"),
-            ("app", "Add an application, or release a new version"),
+            ("app", "Add, release and operate applications"),
             ("backup", "Set up, take, verify and restore backups"),
             ("run", "Run a task, such as logs or a shell"),
             ("check", "Validate the definitions"),

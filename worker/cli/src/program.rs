@@ -219,8 +219,8 @@ pub(super) enum ProgramCommand {
     Event(EventCommand),
     /// Lifts the quarantine, so that the worker retries a release that was rolled back.
     Retry {
-        /// Its name in the worker's configuration.
-        cluster: String,
+        /// Its name in the worker's configuration (default: the checkout's cluster, or the only one).
+        cluster: Option<String>,
         #[command(flatten)]
         config: ConfigArg,
     },
@@ -245,7 +245,7 @@ pub(super) enum ProgramCommand {
     /// Lists, adds, updates, ejects and pins Windlass' components; see `windlass help upgrading`.
     #[command(subcommand, display_order = 4)]
     Component(ComponentCommand),
-    /// Adds an application, or releases a new version; see `windlass help app-add`.
+    /// Adds, releases and operates applications; see `windlass help app-add` and `app-commands`.
     #[command(subcommand, display_order = 0)]
     App(AppCommand),
     /// Sets up, takes, verifies and restores backups; see `windlass help backups`.
@@ -292,6 +292,9 @@ impl ProgramCommand {
             | Self::Drill(_)
             | Self::Resync(_)
             | Self::Run(_) => Some(MirrorUse::Operate),
+            Self::App(AppCommand::Everyday(command)) if command.is_task() => {
+                Some(MirrorUse::Operate)
+            }
             Self::Adopt { .. } | Self::Plan { .. } => Some(MirrorUse::Adopt),
             _ => None,
         }

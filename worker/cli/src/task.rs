@@ -58,7 +58,7 @@ pub(super) fn run(session: &Session<'_>, global: &Global, args: RunArgs) -> Resu
 fn retry(session: &Session<'_>, global: &Global, cluster: &str, yes: bool) -> Result<ExitCode> {
     let given = std::env::var_os("WINDLASS_CONFIG").map(PathBuf::from);
     if let Some(config) = given.or_else(|| worker_checkout::config_path(global)) {
-        worker::retry(session.output, &config, cluster)?;
+        worker::retry(session.output, &config, Some(cluster))?;
     } else if has_worker(session) {
         let status = WorkerLink::open(session)?.windlass(&["retry".into(), cluster.into()])?;
         ensure!(status == 0, "the worker does not repeat the roll");

@@ -66,8 +66,16 @@ pub(super) fn health(output: &Output, path: &Path) -> anyhow::Result<Exit> {
     })
 }
 
-pub(super) fn retry(output: &Output, path: &Path, cluster: &str) -> anyhow::Result<Exit> {
-    let (config, cluster) = (read_without_keys(path)?, cluster.parse()?);
+pub(super) fn retry(output: &Output, path: &Path, cluster: Option<&str>) -> anyhow::Result<Exit> {
+    let config = read_without_keys(path)?;
+    let cluster = match (cluster, config.clusters.as_slice()) {
+        (Some(name), _) => name.parse()?,
+        (None, [only]) => only.name.as_str().parse()?,
+        (None, several) => {
+            let names = Vec::from_iter(several.iter().map(|cluster| cluster.name.as_str()));
+            anyhow::bail!("name one of the worker's clusters: {}", names.join(", "))
+        }
+    };
     let reply = runtime()?.block_on(daemon::operator_requests::retry(&config, &cluster))?;
     output.text(&output.layout().message(&reply));
     Ok(Exit::Done)

@@ -46,6 +46,16 @@ fn a_release_changes_only_the_application() {
 }
 
 #[test]
+fn everyday_commands_change_one_application() {
+    run("everyday");
+}
+
+#[test]
+fn a_changed_compose_file_is_merged_into_the_stack() {
+    run("sync");
+}
+
+#[test]
 fn one_command_enables_backups() {
     run("backup");
 }

@@ -297,7 +297,7 @@ refusal_of_bad_input() {
     refused 'no file' add ./missing
     refused 'no file' add compose.yml
     refused 'give --port' add nginx
-    refused 'Only --env' add nginx --secret A=hunter
+    refused 'takes no value' add nginx --secret A=hunter
     refused 'not in the environment' add nginx --secret UNSET_HERE
     refused 'no node vps9' add nginx --node vps9
     refused 'login' add https://a:hunter@git.example.org/a.git

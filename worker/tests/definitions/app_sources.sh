@@ -71,7 +71,7 @@ stored_database_image_outlasts_releases() {
         echo new >"shop/${step%:*}"
         commit shop
         release ./shop
-        [ "$(grep -c "$(git -C shop rev-parse HEAD)" cluster/stacks/shop/compose.yaml)" = "${step#*:}" ]
+        [ "$(grep -c "#$(git -C shop rev-parse HEAD)" cluster/stacks/shop/compose.yaml)" = "${step#*:}" ]
     done
 }
 

@@ -37,16 +37,39 @@ pub(crate) fn forward(session: &Session<'_>, command: &ProgramCommand) -> Result
     let words = typed::without_given(arguments.map(|word| word.to_string_lossy().into_owned()));
     let names_config = std::env::var_os("WINDLASS_CONFIG").is_some()
         || words.iter().any(|word| word.starts_with("--config"));
-    if !needs_worker || names_config || !has_worker(session) {
+    let plans = matches!(
+        command,
+        ProgramCommand::Plan { .. } | ProgramCommand::Adopt { .. }
+    );
+    if !(needs_worker || plans)
+        || names_config
+        || !has_worker(session)
+        || plans && !lacks_certificates(session)
+    {
         return Ok(None);
+    }
+    if plans {
+        session.output.error("Only the worker has the certificates, so it runs this on its own commit. For an unpushed commit, use `windlass diff`.");
     }
     let link = WorkerLink::open(session);
     let status = match command {
         Status(_) => return Ok(status(session, link, &words)),
         Cert(command) => cert(session, &link?, command, words)?,
+        Retry { cluster: None, .. } => {
+            let link = link?;
+            link.windlass(&[words, vec![link.cluster.clone()]].concat())?
+        }
         _ => link?.windlass(&words)?,
     };
     Ok(Some(status.into()))
+}
+
+/// Whether the worker orders certificates, and the command line gives none in their place.
+fn lacks_certificates(session: &Session<'_>) -> bool {
+    session.given().is_none()
+        && session
+            .last_sound()
+            .is_some_and(|(model, _)| model.certificates.values().any(|it| it.acme.is_some()))
 }
 
 /// The status matters most when the worker is down, so the checkout takes over then.

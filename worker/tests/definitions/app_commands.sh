@@ -1,0 +1,207 @@
+# shellcheck shell=bash disable=SC2016
+# The cases of app.sh for everyday work on an application that exists.
+
+app() { : >last && windlass app "$1" shop "${@:2}"; }
+in_shop() { (cd shop && "${program:?}" "$@") 2>&1 | tee -a printed last; }
+head_of() { git -C "$1" rev-parse HEAD; }
+edit_shop() { echo "$1" | tee shop/page >shop/site.conf && commit shop; }
+
+everyday_rollback_of_an_image() {
+    echo 'services: { web: { image: "acme/shop:${TAG}", ports: ["80:80"] }, cache: { image: "redis:7" } }' | put shop/compose.yaml
+    echo TAG=1 >shop/.env
+    add shop
+    refused 'no earlier version' app rollback
+    release 2
+    release 3
+    release 8 --service cache
+    app env TITLE=Sale
+    for tag in 2 1; do
+        app rollback
+        has stacks/shop/.env "TAG=$tag"
+    done
+    compose 'TITLE: Sale' redis:8
+    refused 'no earlier version' app rollback
+    refused 'no commit of the cluster' app rollback --to nothing
+    app rollback --to HEAD~2
+    said 'version 3'
+    app rollback
+    said 'version 1'
+}
+
+everyday_rollback_of_a_copy() {
+    dockerfile shop
+    add shop
+    touch shop/new
+    release ./shop
+    app rollback
+    files compose.yaml app/Dockerfile
+}
+
+everyday_commits_from_the_own_checkout() {
+    dockerfile shop
+    echo notes >shop/.dockerignore
+    echo 'services: { web: { build: ., volumes: ["./site.conf:/site.conf:ro"] } }' >shop/compose.yaml
+    edit_shop one
+    add shop
+    first=$(head_of cluster)
+    edit_shop two
+    GIT_COMMITTER_DATE=2026-03-04T05:06:07+01:00 git -C shop commit -q --amend -m $'fix: !reset "${A}" tree://a } # é \e[2J'
+    refused 'give -C' in_shop app release
+    in_shop -C ../cluster app release
+    said 'git -C ../cluster push'
+    compose " commit: $(head_of shop)" 2026-03-04T04:06:07Z
+    in_shop app list
+    said "shop shop.example.org $(head_of shop | cut -c -7)"
+    said 'fix: !reset "${A}" tree://a } # é'
+    if grep $'\e' last; then false; fi
+    touch shop/notes
+    commit shop
+    in_shop app release
+    said already
+    echo draft >shop/page
+    in_shop app release shop
+    lacks subject
+    new_remote origin
+    app rollback
+    app rollback --push
+    git -C origin diff --exit-code "$first" main -- ':!*compose.yaml'
+    compose " commit: $(git -C shop rev-parse HEAD~2)" "#$(git -C shop rev-parse HEAD~2)"
+}
+
+everyday_variables() {
+    dockerfile shop
+    echo 'ARG TITLE' >>shop/Dockerfile
+    add shop -e TITLE=Old -e COLOUR=red --migrate true
+    MAILER=hunter1 app env 'TITLE=5 $ off' SMTP_PASSWORD=hunter2 --secret MAILER --unset COLOUR
+    lacks Old
+    lacks COLOUR
+    [ "$(grep -c environment cluster/stacks/shop/compose.yaml)" = 1 ]
+    secret shop_mailer hunter1
+    secret shop_smtp_password hunter2
+    app env
+    said 'MAILER migrate, web ${shop_mailer}'
+    app env 'TITLE=5 $ off'
+    said 'Nothing has changed'
+    refused 'is not set' app env --unset COLOUR
+    refused 'takes no value' app env --secret A=hunter
+    refused 'write VARIABLE=VALUE' app env hunter
+    refused 'no service' app env --service other
+}
+
+everyday_variables_that_other_services_share() {
+    put shop/compose.yaml <<'END'
+services:
+    web:
+        image: acme/shop:1
+        ports: ["80:80"]
+        env_file: [own.env, all.env]
+        environment: &shared
+            - MODE=a
+    cache: { image: "redis:7", env_file: all.env, environment: *shared }
+END
+    echo LANG=de >shop/own.env
+    echo TZ=UTC >shop/all.env
+    add shop
+    refused 'other services also read TZ' app env --unset TZ
+    app env MODE=b --unset LANG
+    app env
+    said 'VALUE MODE cache a MODE web b TZ'
+}
+
+everyday_removal() {
+    add example:shop --database --generate TOKEN
+    refused 'give --yes' app remove --push
+    app remove
+    [ "$(git -C cluster show --name-only --format= -- ':!stacks/shop')" = sites/shop.yaml ]
+    refused 'no application' app remove
+    git -C cluster revert --no-edit HEAD
+    app env
+}
+
+everyday_roles() {
+    refused 'no node vps9' windlass component add registry --on vps1,vps9
+    refused 'several roles' windlass component add openvpn --on vps1
+    refused 'no role selects' windlass component add upgrades --on vps1
+    windlass component add backup-store backups fail2ban --on vps1
+    has nodes/vps1.yaml 'web, backup-store, fail2ban]'
+    said 'Generated: secrets/'
+    commit cluster
+    windlass secret make
+}
+
+sync_keeps_what_was_adapted() {
+    dockerfile shop
+    put shop/compose.yaml <<'END'
+x-common: &common
+  MODE: a
+services:
+  web:
+    build: .
+    ports: ["3000:3000"]
+    environment: [TITLE=Old, COLOUR=red, DB_PASSWORD=hunter1]
+  old: { image: "acme/old:1", environment: *common }
+  stats: { image: "acme/stats:1", environment: *common }
+END
+    commit shop
+    add "file://$PWD/shop" --file compose.yaml --generate TOKEN
+    app env COLOUR=blue
+    echo '# Mine' >>cluster/stacks/shop/compose.yaml
+    commit cluster
+    sed -i 's/Old, COLOUR=red/New, COLOUR=green, SMTP_PASSWORD=hunter2/; /old:/d; s/MODE: a/API_TOKEN: hunter3/' shop/compose.yaml
+    cat >>shop/compose.yaml <<'END'
+  worker: { build: ., command: work, volumes: [".:/app", "./site.conf:/site.conf:ro"], env_file: worker.env, secrets: [licence] }
+  search: { build: ./search }
+  cache: { image: "redis:7", ports: ["6379:6379"] }
+secrets: { licence: { file: licence } }
+x-follow: other
+END
+    dockerfile shop/search
+    echo QUEUE=hunter4 >shop/worker.env
+    echo hunter5 >shop/licence
+    edit_shop one
+    release main
+    said 'windlass app sync shop main'
+    refused 'give --yes' app sync main
+    said '- services.web.environment.TITLE: Old + services.web.environment.TITLE: New'
+    said 'services.web.environment.COLOUR has changed in both'
+    app sync main --yes
+    compose '# Mine' 9001:3000 'COLOUR: blue' '*common' "$(head_of shop):search" "$(git -C shop rev-parse HEAD:compose.yaml)"
+    for gone in acme/old 6379 :/app x-follow; do lacks "$gone"; done
+    files compose.yaml site.conf worker.env windlass.env
+    secret shop_smtp_password hunter2
+    secret shop_licence hunter5
+    app env
+    said 'TOKEN web, worker ${shop_token}'
+    app sync
+    said 'Nothing has changed'
+    app rollback
+    compose worker "compose_commit: $(head_of shop)"
+    [ "$(trees | sort -u | wc -l)" = 2 ]
+
+    echo hunter >private
+    ln -sf "$PWD/private" shop/site.conf
+    echo '# Edit' >>shop/compose.yaml
+    commit shop
+    refused 'leads out of the repository' app sync --yes
+}
+
+sync_of_images_without_a_recorded_base() {
+    printf 'services:\n  web:\n    image: acme/shop:1\n    ports: ["80:80"]\n' | put shop/compose.yaml
+    add shop
+    commit shop
+    echo '    volumes: ["/srv:/password:ro"]' >>shop/compose.yaml
+    refused 'give its path' app sync ./shop
+    refused 'uncommitted edits' app sync shop/compose.yaml
+    commit shop
+    refused 'give --base' app sync shop/compose.yaml
+    app sync shop/compose.yaml --base HEAD~ --yes
+    said /srv:/password
+    release 2
+    compose acme/shop:2
+    echo '    command: [serve, --password, hunter]' >>shop/compose.yaml
+    commit shop
+    refused 'command: (hidden)' app sync ./shop
+    echo '    privileged: true' >>shop/compose.yaml
+    commit shop
+    refused privileged app sync ./shop --yes
+}
