@@ -19,6 +19,7 @@ release() {
     sed -i s/RELEASE=1/RELEASE=2/ ~/shop/Dockerfile
     windlass app release shop ~/shop --push --wait
     visit / | grep 'Release 2 on vps1'
+    windlass plan | grep 'Nothing to do'
     has_order
 }
 

@@ -148,6 +148,18 @@ impl<'a> StackDraft<'a> {
                 .replace("{url}", &url);
             self.settings.insert(variable.clone(), value);
         }
+        self.set_further_databases(kind, scheme, &name);
+        self.settings.insert("DATABASE_URL".to_owned(), url);
+        if let Some(variable) = &self.args.database_password {
+            self.settings
+                .insert(variable.clone(), format!("${{{secret}}}"));
+        }
+        self.secrets.existing.insert(secret);
+        Ok(())
+    }
+
+    /// `name` is that of the main database and its user.
+    fn set_further_databases(&mut self, kind: AppDatabase, scheme: &str, name: &str) {
         for purpose in &self.proposal.further_databases {
             let (further, password) = (
                 format!("{}-{purpose}", self.name),
@@ -155,7 +167,7 @@ impl<'a> StackDraft<'a> {
             );
             // The user of a container may create databases.
             let user = if kind == AppDatabase::Postgres {
-                &name
+                name
             } else {
                 &further
             };
@@ -165,13 +177,6 @@ impl<'a> StackDraft<'a> {
                 format!("{scheme}://{user}:${{{password}}}@db/{further}"),
             );
         }
-        self.settings.insert("DATABASE_URL".to_owned(), url);
-        if let Some(variable) = &self.args.database_password {
-            self.settings
-                .insert(variable.clone(), format!("${{{secret}}}"));
-        }
-        self.secrets.existing.insert(secret);
-        Ok(())
     }
 
     fn set_variables(&mut self) {

@@ -17,7 +17,7 @@ use super::folder::read_text;
 use super::git_source::GitContext;
 use super::names::{file_name, folder_of, normalized};
 use super::paths::{self, PathUse, UsedPath};
-use super::proposal::AppProject;
+use super::proposal::{AppProject, ProjectEnv};
 use crate::setup::yaml_edit;
 
 /// For the variables of the command line that the Compose file does not know.
@@ -48,39 +48,9 @@ pub(super) fn compose(
         .unwrap_or_default();
     let application = draft.application(&compose)?;
     for (path, env) in &mut env_files {
-        let is_dotenv = path == Path::new(".env");
-        for (name, value) in &draft.settings {
-            if is_dotenv && is_variable.contains(name)
-                || env.file.assignments().any(|(other, _)| other == name)
-                    && (is_dotenv || name.contains("PASS"))
-            {
-                env.file.set(name, value);
-            }
-        }
-        let mut readable = if is_dotenv {
-            structural(&compose, &env.file)
-        } else {
-            BTreeSet::new()
-        };
-        readable.extend(draft.settings.keys().cloned());
-        readable.extend(
-            env.file
-                .assignments()
-                .filter(|_| env.is_sample)
-                .map(|(name, _)| name.clone()),
-        );
-        draft.secrets.seal(
-            &dir.join(path).display().to_string(),
-            &mut env.file,
-            &readable,
-        )?;
-        if is_dotenv && (!env.file.entries.is_empty() || dir.join(path).is_file()) {
-            draft
-                .copy
-                .files
-                .insert(".env".to_owned(), env.file.text().into());
-        }
+        seal_env_file(draft, &compose, dir, path, env, &is_variable)?;
     }
+
     let used = paths::used(&compose, dir);
     paths::exclude_private(file, &used, &mut draft.copy);
     draft.copy.exclude(&dir.join(".env"));
@@ -115,6 +85,50 @@ pub(super) fn compose(
     draft.notes.dedup();
     note_overrides(draft, file);
     Ok(compose)
+}
+
+/// Writes the options' values into an env file at `path` below `dir`, and encrypts its secrets.
+fn seal_env_file(
+    draft: &mut StackDraft<'_>,
+    compose: &ComposeFile,
+    dir: &Path,
+    path: &Path,
+    env: &mut ProjectEnv,
+    is_variable: &BTreeSet<String>,
+) -> Result<()> {
+    let is_dotenv = path == Path::new(".env");
+    for (name, value) in &draft.settings {
+        if is_dotenv && is_variable.contains(name)
+            || env.file.assignments().any(|(other, _)| other == name)
+                && (is_dotenv || name.contains("PASS"))
+        {
+            env.file.set(name, value);
+        }
+    }
+    let mut readable = if is_dotenv {
+        structural(compose, &env.file)
+    } else {
+        BTreeSet::new()
+    };
+    readable.extend(draft.settings.keys().cloned());
+    readable.extend(
+        env.file
+            .assignments()
+            .filter(|_| env.is_sample)
+            .map(|(name, _)| name.clone()),
+    );
+    draft.secrets.seal(
+        &dir.join(path).display().to_string(),
+        &mut env.file,
+        &readable,
+    )?;
+    if is_dotenv && (!env.file.entries.is_empty() || dir.join(path).is_file()) {
+        draft
+            .copy
+            .files
+            .insert(".env".to_owned(), env.file.text().into());
+    }
+    Ok(())
 }
 
 fn note_overrides(draft: &mut StackDraft<'_>, file: &Path) {

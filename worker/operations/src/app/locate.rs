@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use windlass_model::model::compose_syntax::COMPOSE_FILES;
+use windlass_model::yaml::Written;
 
 use super::compose_file::{items, leaves};
 use super::folder::{listed, read_text};
@@ -119,11 +120,7 @@ impl FileSearch<'_> {
                 .into_iter()
                 .map(|(_, keys)| keys),
         );
-        let is_overlay = services.iter().any(|keys| {
-            ["image", "build", "extends"]
-                .iter()
-                .all(|key| keys.get(key).is_none())
-        });
+        let is_overlay = services.iter().any(is_incomplete);
         let images = Vec::from_iter(
             services
                 .iter()
@@ -163,6 +160,13 @@ impl FileSearch<'_> {
             },
         )
     }
+}
+
+/// Whether the service only overrides that of another file.
+fn is_incomplete(keys: &Written) -> bool {
+    ["image", "build", "extends"]
+        .iter()
+        .all(|key| keys.get(key).is_none())
 }
 
 /// The folder around a Dockerfile that has what it copies: `given`, or the nearest one below `top`.

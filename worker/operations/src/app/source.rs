@@ -116,16 +116,7 @@ impl AppSource {
         ensure!(file.is_file(), "{} has no {chosen}", path.display());
         let root = top.unwrap_or_else(|| home.to_owned());
         let recipe = if is_dockerfile(file_name(&file)) || args.file.is_some() && !is_yaml(chosen) {
-            let is_own_project =
-                frameworks::is_project(folder_of(&file)) && folder_of(&file).starts_with(&dir);
-            let given = Some(dir.as_path()).filter(|_| args.file.is_some() && !is_own_project);
-            let context = match &args.context {
-                Some(context) => dir
-                    .join(context)
-                    .canonicalize()
-                    .with_context(|| format!("there is no folder {context}"))?,
-                None => locate::context_of(&file, given, &root),
-            };
+            let context = context_of(&file, &dir, &root, args)?;
             AppRecipe::Dockerfile {
                 file: relative(&file, &context),
                 context,
@@ -172,6 +163,21 @@ impl AppSource {
         );
         Ok(())
     }
+}
+
+/// The context of a Dockerfile. `dir` is the folder that was given.
+fn context_of(file: &Path, dir: &Path, root: &Path, args: &AppAddition) -> Result<PathBuf> {
+    let is_own_project =
+        frameworks::is_project(folder_of(file)) && folder_of(file).starts_with(dir);
+    let given = Some(dir).filter(|_| args.file.is_some() && !is_own_project);
+    let context = match &args.context {
+        Some(context) => dir
+            .join(context)
+            .canonicalize()
+            .with_context(|| format!("there is no folder {context}"))?,
+        None => locate::context_of(file, given, root),
+    };
+    Ok(context)
 }
 
 /// `shop` for `shop/docker/alpine`. Outside of Git, only the folder's own name counts.

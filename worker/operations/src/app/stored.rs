@@ -268,13 +268,7 @@ impl BuildSources {
                 self.relative(path),
             );
             let bytes = blob.content();
-            let is_suspect = match is_yaml(file_name(path)) {
-                true => {
-                    self.is_private(path)
-                        && is_match(LITERAL_PASSWORD, &String::from_utf8_lossy(bytes))
-                }
-                false => self.is_private(path) && !bytes.is_empty(),
-            };
+            let is_suspect = self.repeats_secrets(path, bytes);
             if (is_suspect || is_credential(shown, bytes)) && !is_public_env_file(path, bytes) {
                 exposed.insert(shown.display().to_string());
             }
@@ -314,6 +308,16 @@ impl BuildSources {
             revision: commit.map(|id| id.to_string()).unwrap_or_default(),
             folder: self.relative(&self.context).display().to_string(),
         })
+    }
+
+    /// Whether the file has in plain text what the stack has encrypted, or data.
+    fn repeats_secrets(&self, path: &Path, bytes: &[u8]) -> bool {
+        match is_yaml(file_name(path)) {
+            true => {
+                self.is_private(path) && is_match(LITERAL_PASSWORD, &String::from_utf8_lossy(bytes))
+            }
+            false => self.is_private(path) && !bytes.is_empty(),
+        }
     }
 }
 

@@ -8,6 +8,7 @@ use windlass_model::finding::Finding;
 use windlass_model::model::Model;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Step, Text};
+use windlass_report::report::terminal::Layout;
 
 use super::draft::StackDraft;
 use super::names::folder_of;
@@ -53,6 +54,17 @@ pub(super) fn report(
         .into_iter()
         .chain([roll_step(draft.args.no_commit)])
         .fold(message, Message::step);
+    let mut details = understood(&layout, draft, after);
+    for warning in warnings {
+        details += &layout.beside("warning: ", warning);
+    }
+    session
+        .console()
+        .text(&layout.with_details(&message, &format!("{details}\n{records}")));
+}
+
+/// The table, and the sentences below it.
+fn understood(layout: &Layout, draft: &StackDraft<'_>, after: &Model) -> String {
     let rows = Vec::from_iter(
         draft
             .proposal
@@ -78,12 +90,7 @@ pub(super) fn report(
     {
         details += &layout.paragraph(note);
     }
-    for warning in warnings {
-        details += &layout.beside("warning: ", warning);
-    }
-    session
-        .console()
-        .text(&layout.with_details(&message, &format!("{details}\n{records}")));
+    details
 }
 
 /// The paths at which a service's writes outlast its container.

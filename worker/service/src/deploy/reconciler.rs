@@ -123,7 +123,7 @@ impl<F: Fleet> Reconciler<F> {
         permit: &RollPermit,
         event: &Event,
     ) -> Result<RollResult, EventError> {
-        let mut planned = match self.plan_newest_commit(event.kind).await? {
+        let mut planned = match Box::pin(self.plan_newest_commit(event.kind)).await? {
             PlanResult::Nothing => return Ok(RollResult::Nothing),
             PlanResult::Ended(ended) => return Ok(RollResult::Ended(ended)),
             PlanResult::Planned(planned) => planned,

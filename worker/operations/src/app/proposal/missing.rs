@@ -76,26 +76,7 @@ impl MissingAnswer {
                 ),
                 "--env-file FILE".to_owned(),
             ),
-            Self::Variable { name, is_required } => {
-                let is_secret = is_password(name, "text");
-                let ways = if is_secret {
-                    "--secret or --generate"
-                } else {
-                    "-e"
-                };
-                let (empty, option) = match (is_required, is_secret) {
-                    (false, _) => (
-                        ", or leave it empty as Compose would",
-                        format!("-e {name}="),
-                    ),
-                    (true, true) => ("", format!("--secret {name}")),
-                    (true, false) => ("", format!("-e {name}=VALUE")),
-                };
-                (
-                    format!("the variable {name} has no value: set it with {ways}{empty}"),
-                    option,
-                )
-            }
+            Self::Variable { name, is_required } => explained_variable(name, *is_required),
         }
     }
 
@@ -158,6 +139,27 @@ impl MissingAnswer {
         }
         Ok(true)
     }
+}
+
+fn explained_variable(name: &str, is_required: bool) -> (String, String) {
+    let is_secret = is_password(name, "text");
+    let ways = if is_secret {
+        "--secret or --generate"
+    } else {
+        "-e"
+    };
+    let (empty, option) = match (is_required, is_secret) {
+        (false, _) => (
+            ", or leave it empty as Compose would",
+            format!("-e {name}="),
+        ),
+        (true, true) => ("", format!("--secret {name}")),
+        (true, false) => ("", format!("-e {name}=VALUE")),
+    };
+    (
+        format!("the variable {name} has no value: set it with {ways}{empty}"),
+        option,
+    )
 }
 
 /// Adds the first answer to the options, because the further questions may depend on it.

@@ -21,7 +21,7 @@ use super::sealing::StackSecrets;
 use super::source::AppSource;
 use frameworks::Topic;
 use missing::MissingAnswer;
-pub(super) use project::AppProject;
+pub(super) use project::{AppProject, ProjectEnv};
 pub(super) use proposed::{AppProposal, ClusterTraits, FurtherSite};
 
 /// Also returns the application's Compose file and env files, with the proposed edits.

@@ -52,6 +52,14 @@ pub(super) fn choose(
     for view in views.iter().filter(|view| view.is_built) {
         check_build(view, proposal)?;
     }
+    main_service(project, views, proposal)
+}
+
+fn main_service(
+    project: &AppProject,
+    mut views: Vec<ProjectService>,
+    proposal: &mut AppProposal,
+) -> Result<ProjectService> {
     let mut ranked = Vec::from_iter(&views);
     if let Some(name) = &proposal.args.service {
         ranked.retain(|view| view.name == *name);
@@ -163,28 +171,7 @@ fn remove_proxy(
     else {
         return Ok(String::new());
     };
-    let used = paths::used(&project.compose, &project.dir).into_iter();
-    let mounted = used
-        .filter(|path| path.user == proxy.name && path.usage == PathUse::Mounted)
-        .map(|path| path.from);
-    let mut routes = proxy.line(project, "command").unwrap_or_default();
-    for path in mounted.chain(
-        proxy
-            .stage
-            .copied
-            .iter()
-            .filter(|path| !path.is_empty())
-            .map(|path| proxy.dir.join(path)),
-    ) {
-        routes += &code(&path);
-        routes.extend(
-            listed(&path)
-                .iter()
-                .flatten()
-                .take(100)
-                .map(|file| code(&path.join(file))),
-        );
-    }
+    let routes = configuration(project, proxy);
     let name = proxy.name.clone();
     let is_unneeded = |view: &ProjectService| {
         view.name == name
@@ -216,6 +203,33 @@ fn remove_proxy(
         );
     }
     Ok(routes)
+}
+
+/// A proxy's command, and the files that it mounts or copies.
+fn configuration(project: &AppProject, proxy: &ProjectService) -> String {
+    let used = paths::used(&project.compose, &project.dir).into_iter();
+    let mounted = used
+        .filter(|path| path.user == proxy.name && path.usage == PathUse::Mounted)
+        .map(|path| path.from);
+    let mut routes = proxy.line(project, "command").unwrap_or_default();
+    for path in mounted.chain(
+        proxy
+            .stage
+            .copied
+            .iter()
+            .filter(|path| !path.is_empty())
+            .map(|path| proxy.dir.join(path)),
+    ) {
+        routes += &code(&path);
+        routes.extend(
+            listed(&path)
+                .iter()
+                .flatten()
+                .take(100)
+                .map(|file| code(&path.join(file))),
+        );
+    }
+    routes
 }
 
 /// Compose cannot run two services that publish the same port, so only one of them is meant.

@@ -7,7 +7,7 @@ use anyhow::Result;
 use windlass_model::model::compose_syntax::is_password;
 use windlass_report::report::message::Text;
 
-use super::frameworks::Topic;
+use super::frameworks::{CodeFacts, Topic};
 use super::project::sample_of;
 use super::project_service::ProjectService;
 use super::variables::{ValueOrigin, ValueReview};
@@ -96,10 +96,80 @@ pub(super) fn propose(
             proposal.warn("{} names localhost, which is the container itself. If it is used, give the server's address with -e.", [name]);
         }
     }
-    let (mut received, code) = (
-        BTreeSet::from_iter(received(project, application).into_keys()),
-        &application.code,
-    );
+    let (mut received, code) = (provided(project, application, proposal), &application.code);
+    for fact in code.all(Topic::Variable).filter(|_| application.is_built) {
+        for (name, value) in fact
+            .value
+            .split(' ')
+            .filter_map(|pair| pair.split_once('='))
+        {
+            if received.insert(name.to_owned()) {
+                let value = value.replace("{url}", &proposal.url);
+                proposal.settings.insert(name.to_owned(), literal(&value));
+                proposal.row(name, value, &fact.file);
+            }
+        }
+    }
+    let mut unset = read(project, application);
+    unset.retain(|name, _| !received.contains(name));
+    let mut review = ValueReview::new(project, application, proposal);
+    for (name, file) in &unset {
+        let default = default_in(code, name);
+        let default = default.filter(|value| values::for_production(name, value).is_some());
+        if review.role(name) != values::VariableRole::Password
+            && let Some(value) = review.better(
+                name,
+                &default.unwrap_or_default(),
+                ValueOrigin::Published,
+                file,
+            )
+        {
+            review.proposal.settings.insert(name.clone(), value);
+            received.insert(name.clone());
+        }
+    }
+    for fact in code
+        .all(Topic::Required)
+        .filter(|fact| application.is_built && !received.contains(&fact.value))
+    {
+        let option = option_for(&fact.value);
+        proposal.warn(
+            "{} may need {}, which is not set: give `{}`.",
+            [&fact.file, &fact.value, &option],
+        );
+    }
+    let has_redis = project
+        .backends
+        .values()
+        .any(|image| has_word("redis valkey keydb", image));
+    if let Some(file) = unset.get("REDIS_URL").filter(|_| !has_redis) {
+        proposal.warn("{} reads REDIS_URL, but the stack has no Redis. If it is needed, add it to the stack's Compose file.", [file]);
+    }
+}
+
+fn option_for(name: &str) -> String {
+    match is_password(name, "text") {
+        true => format!("--secret {name}"),
+        false => format!("-e {name}=VALUE"),
+    }
+}
+
+/// The word after the variable's name in a call such as `getenv`.
+fn default_in(code: &CodeFacts, name: &str) -> Option<String> {
+    let default = code
+        .settings
+        .split_once(&format!("{name}\", "))
+        .or_else(|| code.settings.split_once(&format!("{name}', ")));
+    default.and_then(|(_, rest)| find(r#"\A(?:default=)?["']?(\w+)"#, rest))
+}
+
+/// The variables that need no proposal.
+fn provided(
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &AppProposal,
+) -> BTreeSet<String> {
+    let mut received = BTreeSet::from_iter(received(project, application).into_keys());
     received.extend(
         proposal
             .database_settings
@@ -121,61 +191,7 @@ pub(super) fn propose(
             .filter_map(|name| name.strip_suffix("_FILE"))
             .map(str::to_owned),
     ));
-    for fact in code.all(Topic::Variable).filter(|_| application.is_built) {
-        for (name, value) in fact
-            .value
-            .split(' ')
-            .filter_map(|pair| pair.split_once('='))
-        {
-            if received.insert(name.to_owned()) {
-                let value = value.replace("{url}", &proposal.url);
-                proposal.settings.insert(name.to_owned(), literal(&value));
-                proposal.row(name, value, &fact.file);
-            }
-        }
-    }
-    let mut unset = read(project, application);
-    unset.retain(|name, _| !received.contains(name));
-    let mut review = ValueReview::new(project, application, proposal);
-    for (name, file) in &unset {
-        let default = code
-            .settings
-            .split_once(&format!("{name}\", "))
-            .or_else(|| code.settings.split_once(&format!("{name}', ")));
-        let default = default.and_then(|(_, rest)| find(r#"\A(?:default=)?["']?(\w+)"#, rest));
-        let default = default.filter(|value| values::for_production(name, value).is_some());
-        if review.role(name) != values::VariableRole::Password
-            && let Some(value) = review.better(
-                name,
-                &default.unwrap_or_default(),
-                ValueOrigin::Published,
-                file,
-            )
-        {
-            review.proposal.settings.insert(name.clone(), value);
-            received.insert(name.clone());
-        }
-    }
-    for fact in code
-        .all(Topic::Required)
-        .filter(|fact| application.is_built && !received.contains(&fact.value))
-    {
-        let option = match is_password(&fact.value, "text") {
-            true => format!("--secret {}", fact.value),
-            false => format!("-e {}=VALUE", fact.value),
-        };
-        proposal.warn(
-            "{} may need {}, which is not set: give `{}`.",
-            [&fact.file, &fact.value, &option],
-        );
-    }
-    let has_redis = project
-        .backends
-        .values()
-        .any(|image| has_word("redis valkey keydb", image));
-    if let Some(file) = unset.get("REDIS_URL").filter(|_| !has_redis) {
-        proposal.warn("{} reads REDIS_URL, but the stack has no Redis. If it is needed, add it to the stack's Compose file.", [file]);
-    }
+    received
 }
 
 /// Compose passes `.env` to no container, but an image that copies its folder would have read the file.

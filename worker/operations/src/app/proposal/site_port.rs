@@ -201,26 +201,7 @@ pub(super) fn choose(
     }
     prefer(&mut found, |it| it.evidence == PortEvidence::Published);
     prefer(&mut found, is_named);
-    prefer(&mut found, |it| it.evidence != PortEvidence::Guessed);
-    prefer(&mut found, |it| !is_background(&it.service.name));
-    if found
-        .iter()
-        .all(|it| it.evidence != PortEvidence::Published)
-    {
-        prefer(&mut found, |it| {
-            routed_port(project, it.service, routes) == Some(it.port)
-        });
-        prefer(&mut found, |it| {
-            ["web", "app", "server", "frontend", "django"].contains(&it.service.name.as_str())
-        });
-    }
-    if found
-        .windows(2)
-        .all(|pair| pair[0].service.name == pair[1].service.name)
-    {
-        prefer(&mut found, |it| it.port == 80);
-    }
-    found.sort_by_key(|it| it.port != 80);
+    narrow(project, routes, &mut found);
     if found.len() != 1 {
         proposal.missing.push(MissingAnswer::Site(
             found
@@ -229,13 +210,8 @@ pub(super) fn choose(
                 .collect(),
         ));
     }
-    if let Some(Candidate {
-        service,
-        port,
-        source,
-        ..
-    }) = found.first()
-    {
+    if let Some(first) = found.first() {
+        let (service, port, source) = (first.service, &first.port, &first.source);
         proposal.site = (service.name.clone(), *port);
         proposal.row(
             "port",
@@ -244,4 +220,28 @@ pub(super) fn choose(
         );
     }
     Ok(())
+}
+
+/// Keeps the likeliest candidates, the best first.
+fn narrow(project: &AppProject, routes: &str, found: &mut Vec<Candidate<'_>>) {
+    prefer(found, |it| it.evidence != PortEvidence::Guessed);
+    prefer(found, |it| !is_background(&it.service.name));
+    if found
+        .iter()
+        .all(|it| it.evidence != PortEvidence::Published)
+    {
+        prefer(found, |it| {
+            routed_port(project, it.service, routes) == Some(it.port)
+        });
+        prefer(found, |it| {
+            ["web", "app", "server", "frontend", "django"].contains(&it.service.name.as_str())
+        });
+    }
+    if found
+        .windows(2)
+        .all(|pair| pair[0].service.name == pair[1].service.name)
+    {
+        prefer(found, |it| it.port == 80);
+    }
+    found.sort_by_key(|it| it.port != 80);
 }

@@ -58,16 +58,7 @@ pub(super) fn propose(
         .filter(|_| !has_server && !has_external);
     let mut is_kept = has_server;
     if let Some(folder) = sqlite.and_then(|fact| keep(project, application, fact, proposal)) {
-        for fact in application.code.all(Topic::SqliteVariable) {
-            let assignment = fact.value.replace("{folder}", &folder.to_string_lossy());
-            if let Some((name, value)) = assignment
-                .split_once('=')
-                .filter(|(name, _)| !received.contains_key(*name))
-            {
-                proposal.settings.insert(name.to_owned(), value.to_owned());
-                proposal.row(name, value, &fact.file);
-            }
-        }
+        point_to_sqlite(application, &folder, &received, proposal);
         proposal.database_folders.push(folder);
         is_kept = true;
     } else if sqlite.is_some() {
@@ -89,6 +80,25 @@ pub(super) fn propose(
         );
     } else if is_kept && application.is_built {
         migration(project, application, proposal);
+    }
+}
+
+/// Sets the variables that put the database file into this folder.
+fn point_to_sqlite(
+    application: &ProjectService,
+    folder: &Path,
+    received: &BTreeMap<String, String>,
+    proposal: &mut AppProposal,
+) {
+    for fact in application.code.all(Topic::SqliteVariable) {
+        let assignment = fact.value.replace("{folder}", &folder.to_string_lossy());
+        if let Some((name, value)) = assignment
+            .split_once('=')
+            .filter(|(name, _)| !received.contains_key(*name))
+        {
+            proposal.settings.insert(name.to_owned(), value.to_owned());
+            proposal.row(name, value, &fact.file);
+        }
     }
 }
 
@@ -205,22 +215,7 @@ fn keep(
     fact: &CodeFact,
     proposal: &mut AppProposal,
 ) -> Option<PathBuf> {
-    let compose = &project.compose;
-    let written = items(&application.keys, "volumes")
-        .iter()
-        .filter_map(|item| {
-            compose
-                .field(item, "target")
-                .or_else(|| find(r"^(?:[^.]|\.\.?/[^:.])[^:]*:([^:]+)", &compose.value(item)?))
-        });
-    let given = proposal.args.volumes.iter().map(|(_, path)| path.clone());
-    let declared = application
-        .stage
-        .volumes
-        .iter()
-        .filter(|_| !project.is_compose)
-        .cloned();
-    let mounted = Vec::from_iter(written.chain(given).chain(declared).map(PathBuf::from));
+    let mounted = mounted(project, application, proposal);
     let home = home(application).or_else(|| fact.value.starts_with('/').then(PathBuf::new));
     let Some(folder) = home.map(|home| normalized(&home.join(&fact.value))) else {
         if mounted.is_empty() {
@@ -263,6 +258,44 @@ fn keep(
         }
         return None;
     }
+    add_volume(project, application, fact, &folder, &files, proposal)?;
+    Some(folder)
+}
+
+/// The container's folders that have a volume.
+fn mounted(
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &AppProposal,
+) -> Vec<PathBuf> {
+    let compose = &project.compose;
+    let written = items(&application.keys, "volumes")
+        .iter()
+        .filter_map(|item| {
+            compose
+                .field(item, "target")
+                .or_else(|| find(r"^(?:[^.]|\.\.?/[^:.])[^:]*:([^:]+)", &compose.value(item)?))
+        });
+    let given = proposal.args.volumes.iter().map(|(_, path)| path.clone());
+    let declared = application
+        .stage
+        .volumes
+        .iter()
+        .filter(|_| !project.is_compose)
+        .cloned();
+    Vec::from_iter(written.chain(given).chain(declared).map(PathBuf::from))
+}
+
+/// `files` are those that the sources have in the folder.
+fn add_volume(
+    project: &AppProject,
+    application: &ProjectService,
+    fact: &CodeFact,
+    folder: &Path,
+    files: &[&String],
+    proposal: &mut AppProposal,
+) -> Option<()> {
+    let compose = &project.compose;
     let name = label(&fact.value)?.to_string();
     if files
         .iter()
@@ -286,7 +319,7 @@ fn keep(
     let is_writable = !files.is_empty() && application.stage.context_at.is_some()
         || ["", "root", "0"].contains(&application.stage.user.as_str())
         || is_match(
-            &format!(r"(mkdir|chown).*\b{}\b", regex::escape(file_name(&folder))),
+            &format!(r"(mkdir|chown).*\b{}\b", regex::escape(file_name(folder))),
             &code(&application.recipe),
         );
     let source = if is_writable && !is_taken {
@@ -308,7 +341,7 @@ fn keep(
         .args
         .volumes
         .push((source, folder.display().to_string()));
-    Some(folder)
+    Some(())
 }
 
 fn migration(project: &AppProject, application: &ProjectService, proposal: &mut AppProposal) {

@@ -90,6 +90,12 @@ pub(super) fn complete(
     }
     project.compose.replace(changes)?;
     project.update_variables();
+    fill_unset(project, &mut review);
+    project.update_variables();
+    Ok(())
+}
+
+fn fill_unset(project: &mut AppProject, review: &mut ValueReview<'_>) {
     for (name, default) in unset(project, review.proposal) {
         let is_required = [":?", "?"]
             .iter()
@@ -127,8 +133,6 @@ pub(super) fn complete(
             None => {}
         }
     }
-    project.update_variables();
-    Ok(())
 }
 
 impl<'a> ValueReview<'a> {
@@ -183,14 +187,7 @@ impl<'a> ValueReview<'a> {
                 &commands,
             )
         });
-        let entries = ports::entries(&project.compose)
-            .into_iter()
-            .filter(|entry| entry.service == proposal.site.0);
-        let local_ports = entries
-            .filter(|entry| entry.target == proposal.site.1)
-            .filter_map(|entry| entry.host())
-            .chain([proposal.site.1])
-            .collect();
+        let local_ports = local_ports(project, proposal);
         Self {
             application,
             proposal,
@@ -326,28 +323,7 @@ impl<'a> ValueReview<'a> {
                 return Some(host);
             }
             VariableRole::AllowedHosts if values::is_local(value) && !value.contains(&host) => {
-                let split = find(
-                    r#"(?i)ALLOWED_HOSTS.*\.split\((?:["']([,; ])["'])?\)"#,
-                    &self.application.code.settings,
-                );
-                let separator = split
-                    .or_else(|| find("([,; ])", value))
-                    .unwrap_or_else(|| ",".to_owned());
-                // The container's own health check uses the last two.
-                let hosts = self
-                    .proposal
-                    .args
-                    .hosts
-                    .iter()
-                    .map(|host| host.as_str().trim_start_matches('*'))
-                    .chain(["localhost", "127.0.0.1"]);
-                return Some(literal(&Vec::from_iter(hosts).join(
-                    if separator.is_empty() {
-                        " "
-                    } else {
-                        &separator
-                    },
-                )));
+                return Some(self.allowed_hosts(value));
             }
             _ => {}
         }
@@ -360,6 +336,30 @@ impl<'a> ValueReview<'a> {
             return None;
         }
         Some(better.to_owned())
+    }
+
+    /// With the separator that the code or the former value has.
+    fn allowed_hosts(&self, value: &str) -> String {
+        let split = find(
+            r#"(?i)ALLOWED_HOSTS.*\.split\((?:["']([,; ])["'])?\)"#,
+            &self.application.code.settings,
+        );
+        let separator = split
+            .or_else(|| find("([,; ])", value))
+            .unwrap_or_else(|| ",".to_owned());
+        // The container's own health check uses the last two.
+        let hosts = self
+            .proposal
+            .args
+            .hosts
+            .iter()
+            .map(|host| host.as_str().trim_start_matches('*'))
+            .chain(["localhost", "127.0.0.1"]);
+        literal(&Vec::from_iter(hosts).join(if separator.is_empty() {
+            " "
+        } else {
+            &separator
+        }))
     }
 
     fn generate(&mut self, name: &str, old: &str, file: &str) -> String {
@@ -412,4 +412,15 @@ impl<'a> ValueReview<'a> {
         }
         format!("${{{secret}}}")
     }
+}
+
+fn local_ports(project: &AppProject, proposal: &AppProposal) -> Vec<u16> {
+    let entries = ports::entries(&project.compose)
+        .into_iter()
+        .filter(|entry| entry.service == proposal.site.0);
+    entries
+        .filter(|entry| entry.target == proposal.site.1)
+        .filter_map(|entry| entry.host())
+        .chain([proposal.site.1])
+        .collect()
 }

@@ -174,7 +174,7 @@ fn git(origin: &Path, args: &[&str]) -> String {
 
 impl DeployFixture {
     pub(super) async fn run(&self, kind: EventKind) -> Option<Report> {
-        match self.deploy.run(&self.event(kind)).await {
+        match Box::pin(self.deploy.run(&self.event(kind))).await {
             Ok(answered) => answered.report,
             Err(trouble) => panic!("{trouble}"),
         }

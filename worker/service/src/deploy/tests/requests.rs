@@ -120,7 +120,7 @@ impl RequestFixture {
         let cluster = &self.requests.cluster;
         let event = Event::new(EventKind::Request, "/test", cluster, "id");
         let data = serde_json::json!({ "request": REQUEST, "comment": comment });
-        self.requests.run(&event.with(data)).await
+        Box::pin(self.requests.run(&event.with(data))).await
     }
 
     pub(super) async fn types(&self, login: &str, words: &str) -> Option<Event> {
