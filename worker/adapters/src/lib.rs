@@ -16,6 +16,7 @@ pub mod node;
 pub mod ports;
 pub mod probe;
 pub mod queue;
+pub mod registry;
 pub mod secrets;
 pub mod store;
 pub mod tls_client;

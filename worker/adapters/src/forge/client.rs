@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use windlass_model::codes::git as codes;
 use windlass_report::preview::CommitStatus;
 
+use super::ci::CiVerdict;
 use super::github::GitHub;
 use super::gitlab::GitLab;
 use super::http::{Http, TokenHeader};
@@ -90,6 +91,14 @@ impl ForgeClient {
         match self.github() {
             Some(github) => github.notices(branch).await,
             None => Ok(Vec::new()),
+        }
+    }
+
+    /// The worker's own statuses do not count.
+    pub async fn ci(&self, commit: &str) -> Result<CiVerdict, ForgeError> {
+        match &self.0 {
+            Inner::Hub(forge) => forge.ci(commit).await,
+            Inner::GitLab(forge) => forge.ci(commit).await,
         }
     }
 

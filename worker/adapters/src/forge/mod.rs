@@ -1,6 +1,7 @@
 //! Clients for the interfaces of GitHub, Gitea, Forgejo and GitLab. `http` has what they share: the
 //! token, retries, pages and cached answers.
 
+mod ci;
 mod client;
 mod gitea_permissions;
 mod github;
@@ -19,4 +20,5 @@ mod json;
 mod refusal;
 mod whoami;
 
+pub use ci::CiVerdict;
 pub use client::{ForgeAddress, ForgeClient, ForgeClientExt};

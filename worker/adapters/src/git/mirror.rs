@@ -141,6 +141,12 @@ impl Mirror {
         Ok(head.oid().to_string())
     }
 
+    pub(super) fn last_fetched(&self) -> Option<String> {
+        libgit2::apply_for(&self.dir);
+        let repository = Repository::open_bare(&self.dir).ok()?;
+        Some(repository.refname_to_id(FETCHED).ok()?.to_string())
+    }
+
     pub(super) fn dir(&self) -> &Path {
         &self.dir
     }

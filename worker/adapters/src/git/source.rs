@@ -106,6 +106,13 @@ impl GitSource {
         self.mirror.lock().await.dir().to_owned()
     }
 
+    /// The branch's commit at the last fetch.
+    pub async fn last_fetched(&self) -> Option<String> {
+        self.with_mirror(|mirror| Ok(mirror.last_fetched()))
+            .await
+            .ok()?
+    }
+
     pub async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {
         self.with_mirror(move |mirror| credit::of(mirror, commits))
             .await
