@@ -72,6 +72,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("dns_client", &[]),
     ("tls_client", &[]),
     ("secrets", &[]),
+    ("registry", &["tls_client"]),
     ("store", &["ports"]),
     ("git", &["ports"]),
     ("check", &["ports"]),
@@ -136,11 +137,12 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("health", &["ports", "node", "probe", "roll", "members"]),
-    ("roll", &["ports", "store", "periodic"]),
+    ("roll", &["ports", "store", "periodic", "announced_pushes"]),
     ("members", &["ports", "roll"]),
     (
         "inbound",
         &[
+            "announced_pushes",
             "ports",
             "store",
             "queue",

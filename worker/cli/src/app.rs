@@ -87,6 +87,8 @@ pub(crate) struct AppAddArgs {
     /// The node for its volumes (default: the first that runs stacks).
     #[arg(long)]
     node: Option<NodeName>,
+    #[command(flatten)]
+    following: super::app_follow::AppFollowArgs,
     /// Write the files without committing them.
     #[arg(long)]
     no_commit: bool,
@@ -216,6 +218,7 @@ fn addition(output: &Output, args: AppAddArgs) -> Result<AppAddition> {
         generated,
         volumes: args.volume,
         node: args.node,
+        follow: args.following.read(|name| secret(output, name))?,
         no_commit: args.no_commit,
     })
 }

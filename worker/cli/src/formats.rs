@@ -77,6 +77,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         | ProgramCommand::Health { .. }
         | ProgramCommand::RenderTrial
         | ProgramCommand::RenderRequest
+        | ProgramCommand::ReleaseFollowed { .. }
         | ProgramCommand::Forge(_)
         | ProgramCommand::Notify(_)
         | ProgramCommand::Cert(_)

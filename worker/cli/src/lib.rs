@@ -4,6 +4,7 @@
 
 mod adopt;
 mod app;
+mod app_follow;
 pub mod args;
 mod backup;
 mod candidate;
@@ -71,6 +72,7 @@ use std::process::ExitCode;
 
 use windlass_adapters::git::libgit2;
 use windlass_operations as operations;
+use windlass_operations::app::release::followed;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::owner_keys;
 use windlass_report::report::escape::clean_lines;
@@ -185,6 +187,7 @@ fn run_here(
             render_guard::render(std::io::stdin().lock(), &global.access.directories())?;
             Ok(Exit::Done)
         }
+        ProgramCommand::ReleaseFollowed { order } => followed::run(session, &order),
         ProgramCommand::Forge(command) => forge::run(output, &command),
         ProgramCommand::Notify(command) => notify::run(output, &command),
         ProgramCommand::Cert(command) => cert::run(output, &command),

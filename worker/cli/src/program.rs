@@ -214,6 +214,12 @@ pub(super) enum ProgramCommand {
     /// Renders an untrusted snapshot inside the sandbox, and writes the result.
     #[command(name = windlass_service::preview::sandbox_child::COMMAND, hide = true)]
     RenderRequest,
+    /// Commits and pushes a release for the worker.
+    #[command(name = windlass_service::daemon::app_follow::order::COMMAND, hide = true)]
+    ReleaseFollowed {
+        /// The file that describes it.
+        order: PathBuf,
+    },
     /// Inspects the worker's queue and its dead letters; see `windlass help queue`.
     #[command(subcommand)]
     Event(EventCommand),

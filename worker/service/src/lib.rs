@@ -9,6 +9,7 @@
 )]
 
 pub mod acme;
+mod announced_pushes;
 pub mod certificates;
 pub mod config;
 pub mod daemon;

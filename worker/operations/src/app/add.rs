@@ -111,6 +111,7 @@ fn add(
         let port = ports::publish(&further.target, &mut draft.notes, &mut compose, &before)?;
         site::write_further(&draft, &mut change, &before, further, port)?;
     }
+    super::follow::record(&mut draft, source, &mut compose)?;
     write_registry(&mut draft, &mut change, &before, &compose)?;
 
     let server = write_database(&draft, &mut change, &compose)?;

@@ -7,6 +7,7 @@ mod dockerfile;
 mod draft;
 mod env_file;
 mod folder;
+mod follow;
 mod git_source;
 mod image;
 mod import;
@@ -26,4 +27,4 @@ mod summary;
 mod wiring;
 mod words;
 
-pub use options::{AppAddition, AppDatabase, AppRelease};
+pub use options::{AppAddition, AppDatabase, AppFollow, AppRelease};

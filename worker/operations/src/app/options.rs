@@ -47,7 +47,15 @@ pub struct AppAddition {
     /// User and password.
     pub registry_login: Option<(String, SecretText)>,
     pub node: Option<NodeName>,
+    pub follow: Option<AppFollow>,
     pub no_commit: bool,
+}
+
+#[derive(Clone)]
+pub struct AppFollow {
+    pub token: Option<SecretText>,
+    pub forge: Option<String>,
+    pub wait_for_ci: bool,
 }
 
 impl AppAddition {

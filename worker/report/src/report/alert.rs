@@ -31,6 +31,8 @@ pub enum AlertKind {
     Certificate,
     DeadEvents,
     RepositoryAway,
+    /// A stack does not follow its application's branch or tag completely.
+    Follow,
 }
 
 impl AlertKind {
@@ -62,6 +64,7 @@ impl AlertKind {
             Self::Certificate => 8,
             Self::DeadEvents => 9,
             Self::RepositoryAway => 10,
+            Self::Follow => 11,
         }
     }
 

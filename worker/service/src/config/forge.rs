@@ -130,7 +130,7 @@ impl ForgeConfig {
 
 /// Whether this host, with or without a port, is this machine, so that http to it crosses no
 /// network.
-pub(super) fn is_near(host: &str) -> bool {
+pub(crate) fn is_near(host: &str) -> bool {
     ["127.0.0.1", "localhost", "[::1]"].iter().any(|near| {
         host.strip_prefix(near)
             .is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))

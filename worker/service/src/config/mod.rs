@@ -10,6 +10,7 @@ mod paths;
 mod read;
 mod types;
 
+pub(crate) use forge::is_near;
 pub use forge::{ForgeConfig, PreviewsConfig, PreviewsFrom};
 pub use notify::{HeartbeatConfig, NotifyConfig};
 pub use page::{PageConfig, ProxyAddress};

@@ -1,6 +1,7 @@
 //! `windlass worker`: watches repositories and rolls what is pushed. For each cluster some tasks
 //! publish events and others handle them; the queue between them keeps events over a restart.
 
+pub mod app_follow;
 pub mod certificates;
 mod deploy_handler;
 mod dns_survey;

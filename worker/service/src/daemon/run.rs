@@ -23,6 +23,7 @@ use windlass_adapters::queue::job_pool::{self, HandlerRegistry, run_jobs};
 use windlass_adapters::queue::{EventKind, QueueBackend};
 use windlass_adapters::store::Store;
 
+use super::app_follow::task::AppFollowTask;
 use super::deploy_handler::{DeployHandler, DriftHandler};
 use super::dns_survey::DnsSurvey;
 use super::follow::task::ProgressTask;
@@ -160,7 +161,7 @@ fn start_housekeeping(api: &Arc<Api>, driver: &mut PeriodicDriver) {
     tokio::spawn(watchdog(api.store.clone()));
 }
 
-/// What asks certificates, members, nodes, sites and public DNS between rolls.
+/// What asks certificates, members, nodes, sites, followed sources and public DNS between rolls.
 fn start_monitors(
     config: &Config,
     cluster: &ClusterConfig,
@@ -176,6 +177,7 @@ fn start_monitors(
     };
     let (name, querying) = (Some(&cluster.name), Arc::default());
     driver.spawn(name, monitor);
+    driver.spawn(name, AppFollowTask::new(config, cluster, deployer));
     let (loader, rolled) = RolledCommitTask::new(Arc::clone(deployer));
     driver.spawn(name, loader);
     driver.spawn(
@@ -276,7 +278,7 @@ async fn listen(
         .with_context(|| format!("cannot listen on {address}"))?;
     tracing::info!(address = %listener.local_addr()?, "listening");
     let hooks = config.hook.as_ref();
-    let hooks = hooks.map(|hook| webhooks::build_webhooks(config, hook, &api.queue));
+    let hooks = hooks.map(|hook| webhooks::build_webhooks(config, hook, api));
     let commands = webhooks::commands(config, api);
     let proxy = config.page.as_ref().map(|page| page.value.clone());
     let router = server::router_behind(proxy, Arc::clone(api), commands, hooks, challenges.clone());

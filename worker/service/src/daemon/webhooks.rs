@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use windlass_adapters::queue::QueueBackend;
 use windlass_model::collect::CollectMap as _;
 
 use crate::config::{Config, HookConfig};
@@ -14,7 +13,8 @@ use crate::inbound::server::Hooks;
 use crate::inbound::signature::WebhookSecrets;
 use crate::web::api::Api;
 
-pub(super) fn build_webhooks(config: &Config, hook: &HookConfig, queue: &QueueBackend) -> Hooks {
+pub(super) fn build_webhooks(config: &Config, hook: &HookConfig, api: &Api) -> Hooks {
+    let queue = &api.queue;
     let secrets = WebhookSecrets::new(hook.secret_files.clone());
     let clusters = config.clusters.iter();
     let watched = clusters
@@ -33,7 +33,9 @@ pub(super) fn build_webhooks(config: &Config, hook: &HookConfig, queue: &QueueBa
     Hooks {
         git: Arc::new(git),
         forges: Arc::new(
-            WebhookContext::new(queue.clone(), secrets, watched.collect()).noting_in(&config.state),
+            WebhookContext::new(queue.clone(), secrets, watched.collect())
+                .noting_in(&config.state)
+                .announcing(api.live.pushes.clone()),
         ),
     }
 }

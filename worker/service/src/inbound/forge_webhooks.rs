@@ -21,6 +21,7 @@ use super::git_hook::denied;
 use super::rate_limit::Rate;
 use super::signature::{Denied, SenderProof, WebhookSecrets};
 use super::{github, gitlab};
+use crate::announced_pushes::AnnouncedPushes;
 
 /// A push of two thousand commits has megabytes. Polling finds what is larger.
 pub const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
@@ -55,6 +56,7 @@ pub struct WebhookContext {
     rate: Rate,
     /// The directory that stores when the last delivery came.
     state: Option<PathBuf>,
+    pushes: AnnouncedPushes,
 }
 
 impl WebhookContext {
@@ -66,7 +68,12 @@ impl WebhookContext {
             reader: Reader::new(MAX_BODY_BYTES),
             rate: Rate::per_minute(MAX_PER_MINUTE),
             state: None,
+            pushes: AnnouncedPushes::default(),
         }
+    }
+
+    pub(crate) fn announcing(self, pushes: AnnouncedPushes) -> Self {
+        Self { pushes, ..self }
     }
 
     /// Stores in this directory when a delivery came. `windlass forge check` reads it, because not
@@ -188,6 +195,11 @@ impl ForgeHook {
             if let Some(event) = self.event(watch, project, delivered, id) {
                 answer += &self.publish(&event).await?;
             }
+        }
+        if matches!(delivered, DeliveryEvent::Push(_))
+            && self.shared.pushes.announce(|url| project.is_at(url))
+        {
+            answer += "an application follows this repository: woken\n";
         }
         if answer.is_empty() {
             return Ok((StatusCode::OK, "no cluster here watches that\n".to_owned()));

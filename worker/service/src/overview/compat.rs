@@ -63,7 +63,7 @@ impl ConcernKind {
             AlertKind::Refused => Self::Refused,
             AlertKind::Certificate => Self::Certificate,
             AlertKind::DeadEvents => Self::DeadEvents,
-            AlertKind::RepositoryAway => Self::RepositoryAway,
+            AlertKind::RepositoryAway | AlertKind::Follow => Self::RepositoryAway,
         }
     }
 

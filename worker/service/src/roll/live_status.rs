@@ -15,6 +15,7 @@ use windlass_report::report::progress;
 
 use super::cluster_survey::SurveyCache;
 use super::trace::RollTrace;
+use crate::announced_pushes::AnnouncedPushes;
 use crate::periodic::TaskSuccesses;
 
 /// How many traces of earlier rolls are kept for each cluster.
@@ -26,6 +27,7 @@ pub struct LiveStatus {
     traces: Arc<Mutex<BTreeMap<ClusterName, Traces>>>,
     surveys: SurveyCache,
     pub(crate) tasks: TaskSuccesses,
+    pub(crate) pushes: AnnouncedPushes,
 }
 
 #[derive(Debug, Default)]

@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp, Zoned};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::{HostName, Label};
 use windlass_report::health::{AlertTracker, Availability, HealthFacts, HealthGrid};
+use windlass_report::report::alert::Alert;
 use windlass_report::report::applications::ApplicationTable;
 
 use super::application_log::LogReader;
@@ -21,6 +22,7 @@ pub struct SurveyDetails {
     pub(crate) logs: Option<Weak<dyn LogReader>>,
     pub(crate) progress: Arc<DeployProgress>,
     pub(crate) repository: RepositoryState,
+    pub(crate) follow_alerts: Arc<BTreeMap<String, Alert>>,
     pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
     pub(crate) applications: Arc<ApplicationTable>,
     pub(crate) rollback: Option<RollbackTurn>,

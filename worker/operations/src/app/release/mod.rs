@@ -1,5 +1,6 @@
 //! `windlass app release`. It needs no key, and repeating it changes nothing, so a CI job can run it.
 
+pub mod followed;
 mod sources;
 
 use std::path::Path;

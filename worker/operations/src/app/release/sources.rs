@@ -143,7 +143,7 @@ impl ReleasedStack {
     }
 
     /// A context whose files are unchanged keeps its commit, so that its containers stay.
-    fn write_pins(&mut self, change: &mut RepoChange, copy: &FolderCopy) -> Result<()> {
+    pub(super) fn write_pins(&mut self, change: &mut RepoChange, copy: &FolderCopy) -> Result<()> {
         let mut pinned = copy.pinned(&self.compose);
         for (name, new) in &mut pinned {
             let old = self

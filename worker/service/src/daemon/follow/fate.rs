@@ -7,7 +7,7 @@ use windlass_report::preview::repeats;
 use crate::overview::of_reports::is_inconclusive;
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum CommitFate<'a> {
+pub(in crate::daemon) enum CommitFate<'a> {
     Pending,
     OnNodes,
     /// The report is the commit's own, or that of the newer commit which was to bring it.
@@ -16,7 +16,7 @@ pub(super) enum CommitFate<'a> {
 
 /// `head` is the branch's newest commit, which contains `commit`. `is_rolled`: so does the commit
 /// that was rolled out last, which is still on the branch. `reports`: the newest first.
-pub(super) fn of_commit<'a>(
+pub(in crate::daemon) fn of_commit<'a>(
     commit: &str,
     head: &str,
     is_rolled: bool,
@@ -49,7 +49,7 @@ pub(super) fn of_commit<'a>(
     }
 }
 
-pub(super) fn has_succeeded(report: &Report) -> bool {
+pub(in crate::daemon) fn has_succeeded(report: &Report) -> bool {
     matches!(
         report.outcome,
         Outcome::RolledOut { .. } | Outcome::Unchanged { .. }

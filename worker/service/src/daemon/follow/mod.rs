@@ -2,7 +2,7 @@
 //! reads, so that losing it cannot affect a roll.
 
 mod ending;
-mod fate;
+pub(super) mod fate;
 mod node_lines;
 pub mod session;
 pub(super) mod task;

@@ -1,0 +1,146 @@
+//! `windlass app add --follow`: writes `x-follow`.
+
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_report::report::message::Text;
+use windlass_service::daemon::app_follow::rule::{self, KEY};
+
+use super::compose_file::{ComposeFile, is_built, list, map};
+use super::draft::StackDraft;
+use super::git_source::GitContext;
+use super::options::AppFollow;
+use super::source::AppSource;
+use crate::setup::git;
+use crate::setup::yaml_edit::{self, scalar};
+
+pub(super) fn record(
+    draft: &mut StackDraft<'_>,
+    source: &AppSource,
+    compose: &mut ComposeFile,
+) -> Result<()> {
+    let args = draft.args;
+    let Some(options) = &args.follow else {
+        return Ok(());
+    };
+    if compose.services().iter().any(|(_, keys)| is_built(keys)) {
+        follow_branch(draft, options, source, compose)?;
+    } else {
+        ensure!(
+            options.token.is_none() && options.forge.is_none() && !options.wait_for_ci,
+            "an image takes only --follow, and --registry-user if it is private"
+        );
+        for (service, _) in compose.application(args.service.as_deref())? {
+            compose.set(&service, KEY, "true")?;
+        }
+        draft
+            .notes
+            .push("The worker releases each new digest of the image's tag.".into());
+    }
+    let rules = rule::of_stack(&draft.name, "compose.yaml", &compose.text)?;
+    ensure!(!rules.is_empty(), "--follow needs an image with a tag");
+    Ok(())
+}
+
+fn follow_branch(
+    draft: &mut StackDraft<'_>,
+    options: &AppFollow,
+    source: &AppSource,
+    compose: &mut ComposeFile,
+) -> Result<()> {
+    ensure!(
+        !draft.copy.pins.is_empty(),
+        "--follow needs a Git URL, or a checkout without uncommitted edits. For a private repository, give --follow-token instead of a GIT_ secret"
+    );
+    let (url, branch) = match GitContext::parse(&draft.args.source) {
+        Some(given) => (given.url, remote_branch(&source.root, &given.revision)?),
+        None => upstream(&source.root)?,
+    };
+    // The URL is not quoted, because it may hold a password.
+    let fetched =
+        rule::fetch_url(&url).context("--follow needs an HTTPS or SSH URL without a login")?;
+    let mut keys = vec![("branch", scalar(&branch))];
+    keys.extend(
+        options
+            .token
+            .as_ref()
+            .map(|token| ("token", draft.secrets.store("follow_token", token.reveal()))),
+    );
+    keys.extend(options.forge.as_deref().map(|kind| ("forge", scalar(kind))));
+    keys.extend(
+        options
+            .wait_for_ci
+            .then(|| ("wait_for_ci", "true".to_owned())),
+    );
+    let submodules = git::elsewhere(
+        &source.root,
+        &[
+            "submodule",
+            "--quiet",
+            "foreach",
+            "--recursive",
+            "git config remote.origin.url || true",
+        ],
+    )?;
+    if !submodules.is_empty() {
+        keys.push((
+            "submodules",
+            list(
+                submodules
+                    .lines()
+                    .filter_map(rule::fetch_url)
+                    .map(|url| scalar(&url)),
+            ),
+        ));
+    }
+    compose.edit(|text| yaml_edit::set(text, &["x-source", "repository"], &scalar(&url)))?;
+    compose.edit(|text| yaml_edit::set(text, &[KEY], &map(keys.into_iter())))?;
+    draft.notes.push(Text::fill(
+        "The worker polls {}, and releases each new commit of {}.",
+        [&fetched, &branch],
+    ));
+    draft.notes.push(Text::fill(
+        "With a public_url in worker.yaml and a token that allows it, the worker adds a webhook. To add it manually, send pushes as JSON to {}, with the secret that {} names.",
+        [format!("PUBLIC_URL/hooks/{}", options.forge.as_deref().unwrap_or("FORGE")).as_str(), "hook.secret_files"],
+    ));
+    Ok(())
+}
+
+/// The branch that a URL's revision stands for.
+fn remote_branch(root: &Path, revision: &str) -> Result<String> {
+    let found = git::elsewhere(root, &["ls-remote", "--symref", "origin", revision])?;
+    let mut branches = found
+        .split_whitespace()
+        .filter_map(|word| word.strip_prefix("refs/heads/"));
+    let branch = branches.find(|name| ["HEAD", *name].contains(&revision));
+    Ok(branch
+        .with_context(|| format!("--follow needs a branch, and {revision} is none"))?
+        .to_owned())
+}
+
+/// The URL and the branch that a checkout pushes to.
+fn upstream(root: &Path) -> Result<(String, String)> {
+    let git = |words: &[&str]| git::elsewhere(root, words);
+    let local = git(&["symbolic-ref", "--short", "HEAD"])
+        .ok()
+        .context("--follow needs a branch: check one out")?;
+    let setting = |key: &str| git(&["config", &format!("branch.{local}.{key}")]);
+    let remote = setting("remote").unwrap_or_else(|_| "origin".to_owned());
+    let branch = setting("merge").unwrap_or_else(|_| local.clone());
+    let branch = branch.trim_start_matches("refs/heads/");
+    // Otherwise the worker's first release would be an older commit.
+    ensure!(
+        git(&[
+            "merge-base",
+            "--is-ancestor",
+            "HEAD",
+            &format!("refs/remotes/{remote}/{branch}")
+        ])
+        .is_ok(),
+        "the worker would follow {branch} at {remote}, which lacks this commit: push the application first"
+    );
+    Ok((
+        git(&["config", &format!("remote.{remote}.url")])?,
+        branch.to_owned(),
+    ))
+}

@@ -1,0 +1,138 @@
+//! Checks an untrusted commit out. Links become plain files, attributes have no effect, and only
+//! submodules whose URL the stack lists are fetched.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, ensure};
+use git2::{ObjectType, Oid, Repository};
+use windlass_adapters::git::stored_sources::{MOST_BYTES, MOST_FILES};
+use windlass_service::daemon::app_follow::order::ReleaseOrder;
+use windlass_service::daemon::app_follow::rule::{FollowedBranch, fetch_url};
+
+use crate::setup::git;
+
+const MOST_REPOSITORIES: usize = 50;
+const NO_ATTRIBUTES: &str = "* -text !eol !filter !ident !working-tree-encoding\n";
+const SETTINGS: [(&str, &str); 3] = [
+    ("core.symlinks", "false"),
+    // As one pack, a fetch stays within the limit on a file's size.
+    ("fetch.unpackLimit", "1"),
+    ("fetch.recurseSubmodules", "false"),
+];
+
+struct WantedCommit {
+    dir: PathBuf,
+    url: String,
+    id: String,
+}
+
+/// Of all checkouts together. A small pack can hold a huge tree.
+#[derive(Default)]
+struct CheckoutSize {
+    entries: usize,
+    bytes: u64,
+}
+
+pub(super) fn check_out(order: &ReleaseOrder, branch: &FollowedBranch, root: &Path) -> Result<()> {
+    let mut wanted = vec![WantedCommit {
+        dir: root.to_owned(),
+        url: branch.url.clone(),
+        id: order.version.clone(),
+    }];
+    let mut size = CheckoutSize::default();
+    for _ in 0..MOST_REPOSITORIES {
+        let Some(commit) = wanted.pop() else { break };
+        fetch(order, &commit)?;
+        size.add(&Repository::open(&commit.dir)?, commit.id.parse()?)?;
+        git::run(
+            &commit.dir,
+            &["checkout", "--quiet", "--detach", &commit.id],
+        )?;
+        // A submodule that is missing is reported if the build needs it.
+        let inner = submodules(&commit.dir).unwrap_or_default();
+        wanted.extend(
+            inner
+                .into_iter()
+                .filter(|it| branch.submodules.contains(&it.url)),
+        );
+    }
+    Ok(())
+}
+
+fn fetch(order: &ReleaseOrder, commit: &WantedCommit) -> Result<()> {
+    let git = |words: &[&str]| git::run(&commit.dir, words);
+    fs::create_dir_all(commit.dir.join(".git/info"))?;
+    fs::write(commit.dir.join(".git/info/attributes"), NO_ATTRIBUTES)?;
+    git(&["init", "--quiet", "--template="])?;
+    let given = order
+        .application
+        .0
+        .iter()
+        .map(|(key, value)| (key.as_str(), value.as_str()));
+    for (key, value) in given.chain(SETTINGS) {
+        git(&["config", key, value])?;
+    }
+    git(&["remote", "add", "--", "origin", &commit.url])?;
+    git(&[
+        "fetch",
+        "--quiet",
+        "--depth=1",
+        "--no-tags",
+        "origin",
+        &commit.id,
+    ])
+    .map(drop)
+}
+
+fn submodules(dir: &Path) -> Result<Vec<WantedCommit>> {
+    // It resolves relative URLs, and fetches nothing.
+    git::run(dir, &["submodule", "--quiet", "init"])?;
+    let repository = Repository::open(dir)?;
+    let (config, tree) = (repository.config()?, repository.head()?.peel_to_tree()?);
+    let all = repository.submodules()?;
+    let wanted = all.iter().filter_map(|submodule| {
+        let key = format!(
+            "submodule.{}.url",
+            str::from_utf8(submodule.name_bytes()).ok()?
+        );
+        // Only a path of the tree is known to lie within the checkout.
+        let entry = tree
+            .get_path(submodule.path())
+            .ok()
+            .filter(|entry| entry.kind() == Some(ObjectType::Commit))?;
+        Some(WantedCommit {
+            dir: dir.join(submodule.path()),
+            url: fetch_url(&config.get_string(&key).ok()?)?,
+            id: entry.id().to_string(),
+        })
+    });
+    Ok(wanted.collect())
+}
+
+impl CheckoutSize {
+    /// The limits are above those of stored sources, because this counts what no build reads.
+    fn add(&mut self, repository: &Repository, commit: Oid) -> Result<()> {
+        let objects = repository.odb()?;
+        let mut trees = vec![repository.find_commit(commit)?.tree_id()];
+        while let Some(tree) = trees.pop() {
+            for entry in &repository.find_tree(tree)? {
+                match entry.kind() {
+                    Some(ObjectType::Tree) => trees.push(entry.id()),
+                    Some(ObjectType::Blob) => {
+                        self.bytes += objects.read_header(entry.id())?.0 as u64
+                    }
+                    _ => {}
+                }
+                self.entries += 1;
+                ensure!(
+                    self.entries <= 2 * MOST_FILES && self.bytes <= 2 * MOST_BYTES,
+                    "the commit exceeds {} MiB or {} files",
+                    (2 * MOST_BYTES) >> 20,
+                    2 * MOST_FILES
+                );
+            }
+        }
+        Ok(())
+    }
+}

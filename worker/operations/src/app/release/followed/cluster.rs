@@ -1,0 +1,161 @@
+//! A scratch clone of the worker's mirror, and its way to the cluster's repository.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context as _, Result};
+use windlass_service::daemon::app_follow::order::ReleaseOrder;
+
+use crate::setup::{git, source_branch};
+use crate::shell_word::quoted;
+
+/// The hook of a bare repository would otherwise follow the roll.
+const NO_WAIT: &str = "env GIT_PUSH_OPTION_0=no-wait git";
+const AS_ROOT: &str = "$([ \"$(id -u)\" = 0 ] || echo sudo -n)";
+
+pub(super) fn clone(order: &ReleaseOrder) -> Result<()> {
+    let dir = order.clone_dir();
+    fs::create_dir(&dir)?;
+    git::run(&dir, &["init", "--quiet", "--template="])?;
+    fs::write(
+        dir.join(".git/objects/info/alternates"),
+        format!("{}/objects\n", order.mirror.display()),
+    )?;
+    git::run(&dir, &["checkout", "--quiet", "--detach", &order.base])?;
+    git::run(&dir, &["remote", "add", "--", "origin", &order.cluster.url])?;
+    git::run(
+        &dir,
+        &["update-ref", "refs/remotes/origin/base", &order.base],
+    )?;
+    set(order, "user.name", "Windlass")?;
+    set(order, "user.email", "windlass@localhost")?;
+    order
+        .cluster
+        .settings
+        .0
+        .iter()
+        .try_for_each(|(key, value)| set(order, key, value))
+}
+
+/// The push is never forced, so only one of several workers succeeds.
+pub(super) fn push(order: &ReleaseOrder, message: &str) -> Result<()> {
+    let dir = order.clone_dir();
+    let file = Path::new(&order.cluster.folder).join(&order.rule.file);
+    // An empty commit records a version that changes no build.
+    git::run(
+        &dir,
+        &[
+            "commit",
+            "--quiet",
+            "--allow-empty",
+            "--message",
+            message,
+            "--",
+            &file.to_string_lossy(),
+        ],
+    )?;
+    connect(order)?;
+    source_branch::push(&dir, "origin")?;
+    git::run(
+        &dir,
+        &[
+            "push",
+            "--quiet",
+            "origin",
+            &format!("HEAD:refs/heads/{}", order.cluster.branch),
+        ],
+    )
+    .map(drop)
+}
+
+fn connect(order: &ReleaseOrder) -> Result<()> {
+    let path = Path::new(order.cluster.url.trim_start_matches("file://"));
+    match (&order.cluster.deploy_key, &order.cluster.node_key) {
+        (Some(key), _) => with_deploy_key(order, key),
+        _ if path.is_relative() => Ok(()),
+        (_, Some(key)) if path.join("ssh_config").is_file() => through_node(order, path, key),
+        _ => set_programs(order, NO_WAIT),
+    }
+}
+
+fn with_deploy_key(order: &ReleaseOrder, key: &Path) -> Result<()> {
+    let hosts = order.scratch.join("known_hosts");
+    let lines = order
+        .cluster
+        .host_keys
+        .iter()
+        .map(|key| format!("forge {key}\n"));
+    fs::write(&hosts, String::from_iter(lines))?;
+    let config = format!(
+        "BatchMode yes\nConnectTimeout 10\nServerAliveInterval 10\nIdentitiesOnly yes\nStrictHostKeyChecking yes\n\
+         HostKeyAlias forge\nGlobalKnownHostsFile /dev/null\nUserKnownHostsFile \"{}\"\n",
+        hosts.display()
+    );
+    set_ssh(order, key, &config)
+}
+
+/// The repository of `worker install` belongs to root, so the worker logs in to it. All workers
+/// choose the same node, because simultaneous pushes to two replicas could cross.
+fn through_node(order: &ReleaseOrder, bare: &Path, key: &Path) -> Result<()> {
+    set_ssh(order, key, &fs::read_to_string(bare.join("ssh_config"))?)?;
+    set_programs(order, &format!("{AS_ROOT} {NO_WAIT}"))?;
+    let config = git2::Config::open(&bare.join("config"))?;
+    let peers = config.get_string("windlass.peers").unwrap_or_default();
+    let hosts = fs::read_to_string(bare.join("known_hosts"))?;
+    let own = own_node(&hosts).context(
+        "no node has this machine's SSH host key, so the worker cannot log in to its own repository: run the worker on a node, or use a forge",
+    )?;
+    let mut nodes = Vec::from_iter(peers.split_whitespace().chain([own]));
+    nodes.sort_unstable();
+    for node in nodes {
+        set(
+            order,
+            "remote.origin.url",
+            &format!("{node}:{}", bare.display()),
+        )?;
+        if node == own || git::run(&order.clone_dir(), &["ls-remote", "origin"]).is_ok() {
+            break;
+        }
+    }
+    Ok(())
+}
+
+fn own_node(known_hosts: &str) -> Option<&str> {
+    let read =
+        |kind| fs::read_to_string(format!("/etc/ssh/ssh_host_{kind}_key.pub")).unwrap_or_default();
+    let own_keys = ["ed25519", "ecdsa", "rsa"].map(read).concat();
+    let mut nodes = known_hosts.lines().filter_map(|line| line.split_once(' '));
+    nodes.find_map(|(node, key)| own_keys.contains(key).then_some(node))
+}
+
+/// The key is named in the file, where it also serves for a jump node.
+fn set_ssh(order: &ReleaseOrder, key: &Path, config: &str) -> Result<()> {
+    let file = order.scratch.join("ssh_config");
+    let others = config.replace("IdentityFile ", "#IdentityFile ");
+    fs::write(
+        &file,
+        format!("IdentityFile \"{}\"\n{others}", key.display()),
+    )?;
+    set(
+        order,
+        "core.sshCommand",
+        &format!("ssh -F {}", quoted(&file.to_string_lossy())),
+    )
+}
+
+fn set_programs(order: &ReleaseOrder, git: &str) -> Result<()> {
+    set(
+        order,
+        "remote.origin.uploadpack",
+        &format!("{git} upload-pack"),
+    )?;
+    set(
+        order,
+        "remote.origin.receivepack",
+        &format!("{git} receive-pack"),
+    )
+}
+
+fn set(order: &ReleaseOrder, key: &str, value: &str) -> Result<()> {
+    git::run(&order.clone_dir(), &["config", key, value]).map(drop)
+}

@@ -1,0 +1,107 @@
+//! Finds a stack's releases in the history of the cluster's branch.
+
+use std::path::Path;
+
+use anyhow::Result;
+use jiff::Timestamp;
+use windlass_adapters::git::source::GitSourceExt as _;
+
+use super::context::{FollowContext, absolute, isolated, printed};
+use super::order::{COMPOSE_TRAILER, RELEASE_TRAILER};
+use super::rule::{FollowRule, FollowedSource};
+
+#[derive(Debug, Clone)]
+pub(super) struct ReleaseCommit {
+    /// For a release that changed nothing, the commit that last changed the stack, whose fate it shares.
+    pub(super) id: String,
+    pub(super) time: Timestamp,
+    pub(super) version: String,
+    pub(super) compose_blob: Option<String>,
+}
+
+/// The worker's last release by this rule.
+pub(super) async fn latest(
+    context: &FollowContext,
+    head: &str,
+    rule: &FollowRule,
+) -> Result<Option<ReleaseCommit>> {
+    let trailer = format!("{RELEASE_TRAILER}{} ", rule.stack);
+    let pattern = match &rule.source {
+        FollowedSource::Branch(_) => format!("--grep=^{trailer}[0-9a-f]*$"),
+        FollowedSource::Image(image) => format!("--grep=^{trailer}{image}@"),
+    };
+    let Some(mut release) = parse(&newest(context, &[&pattern, head]).await?, &trailer) else {
+        return Ok(None);
+    };
+    release.id = newest(
+        context,
+        &[
+            "--format=%H",
+            &release.id,
+            "--",
+            &compose_path(context, rule),
+        ],
+    )
+    .await?;
+    Ok(Some(release))
+}
+
+/// Whether the stack has ever had this version, also through `app add` or `app release`.
+pub(super) async fn has(
+    context: &FollowContext,
+    head: &str,
+    rule: &FollowRule,
+    version: &str,
+) -> Result<bool> {
+    let trailer = format!("--grep={RELEASE_TRAILER}{} {version}", rule.stack);
+    let written = match rule.source {
+        FollowedSource::Branch(_) => format!("-S#{version}"),
+        FollowedSource::Image(_) => format!("-S{version}"),
+    };
+    Ok(!newest(context, &["--fixed-strings", &trailer, head])
+        .await?
+        .is_empty()
+        || !newest(
+            context,
+            &[&written, head, "--", &compose_path(context, rule)],
+        )
+        .await?
+        .is_empty())
+}
+
+fn compose_path(context: &FollowContext, rule: &FollowRule) -> String {
+    let folder = Path::new(context.cluster.repository.path.trim_matches('/'));
+    folder.join(&rule.file).display().to_string()
+}
+
+async fn newest(context: &FollowContext, filter: &[&str]) -> Result<String> {
+    let mirror = context
+        .deployer
+        .reconciler
+        .pipeline
+        .source
+        .mirror_dir()
+        .await;
+    let mut git = isolated("git", 120);
+    git.arg("--git-dir").arg(absolute(&mirror));
+    printed(
+        git.args(["log", "--max-count=1", "--format=%H %ct%n%b"])
+            .args(filter),
+    )
+    .await
+}
+
+fn parse(text: &str, trailer: &str) -> Option<ReleaseCommit> {
+    let (id, time) = text.lines().next()?.split_once(' ')?;
+    let value = |key: &str| {
+        text.lines()
+            .find_map(|line| line.strip_prefix(key))
+            .map(str::to_owned)
+    };
+    Some(ReleaseCommit {
+        id: id.to_owned(),
+        time: Timestamp::from_second(time.parse().ok()?).ok()?,
+        version: value(trailer)?,
+        compose_blob: value(COMPOSE_TRAILER),
+    })
+}

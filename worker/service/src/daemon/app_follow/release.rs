@@ -1,0 +1,97 @@
+//! Has a child process commit and push one release, within limits of time and file size.
+
+use std::fs;
+
+use anyhow::Result;
+use windlass_adapters::git::source::GitSourceExt as _;
+
+use super::context::{FollowContext, absolute, isolated, printed};
+use super::history;
+use super::order::{COMMAND, GitSettings, ReleaseFailure, ReleaseOrder, ReleaseTarget};
+use super::rule::{self, FollowRule};
+use super::upstream::Upstream;
+
+/// Returns no failure if another push came first: the next pass decides again.
+pub(super) async fn run(
+    context: &FollowContext,
+    rule: &FollowRule,
+    version: &str,
+    upstream: &Upstream,
+) -> Result<Option<ReleaseFailure>> {
+    let _alone = context.releasing.lock().await;
+    let reconciler = &context.deployer.reconciler;
+    let source = &reconciler.pipeline.source;
+    let base = source.fetch_once().await?;
+    let rules = rule::all(&source.snapshot(&base).await?).remove(&rule.stack);
+    let is_current = matches!(rules, Some(Ok(rules)) if rules.contains(rule));
+    if !is_current || history::has(context, &base, rule, version).await? {
+        return Ok(None);
+    }
+    // Another worker may have released a newer version while this one waited.
+    if upstream.newest().await.as_deref() != Ok(version) {
+        return Ok(None);
+    }
+    // A killed worker leaves its clones behind.
+    drop(tokio::fs::remove_dir_all(context.scratch()).await);
+    fs::create_dir_all(context.scratch())?;
+    let scratch = tempfile::tempdir_in(context.scratch())?;
+    let order = ReleaseOrder {
+        rule: rule.clone(),
+        version: version.to_owned(),
+        application: upstream.git.clone(),
+        cluster: target(context),
+        base,
+        mirror: absolute(&source.mirror_dir().await),
+        scratch: scratch.path().canonicalize()?,
+    };
+    let file = order.scratch.join("order.json");
+    fs::write(&file, serde_json::to_vec(&order)?)?;
+    let mut child = isolated("prlimit", 600);
+    child.args([
+        "--fsize=1073741824",
+        "--core=0",
+        &format!("/proc/{}/exe", std::process::id()),
+        COMMAND,
+    ]);
+    child
+        .arg("-C")
+        .arg(order.clone_dir().join(&order.cluster.folder));
+    let reply = printed(child.arg(file)).await;
+    tokio::task::spawn_blocking(|| drop(scratch)).await?;
+    let failure: Option<ReleaseFailure> = serde_json::from_str(&reply?)?;
+    if failure.is_none() {
+        tracing::info!(cluster = %reconciler.cluster, stack = rule.stack, version, "pushed a release");
+        reconciler.roller.newer_commit.poll_now();
+    }
+    let has_moved = source.fetch_once().await? != order.base;
+    Ok(failure.filter(|_| !has_moved))
+}
+
+fn target(context: &FollowContext) -> ReleaseTarget {
+    let repository = &context.cluster.repository;
+    let token = repository.token_file.as_deref().map(absolute);
+    let ca_file = repository
+        .ca_file
+        .as_deref()
+        .or(context.config.ca_file.as_deref())
+        .map(absolute);
+    let mut settings = GitSettings::https(
+        &repository.url,
+        &repository.user,
+        token.as_deref(),
+        ca_file.as_deref(),
+    );
+    if repository.ca_file.is_some() {
+        // That CA is the only one, and this folder has no certificates.
+        settings.set("http.sslCAPath", &context.scratch().to_string_lossy());
+    }
+    ReleaseTarget {
+        url: repository.url.value.clone(),
+        branch: repository.branch.clone(),
+        folder: repository.path.trim_matches('/').to_owned(),
+        settings,
+        deploy_key: repository.key_file.as_deref().map(absolute),
+        host_keys: repository.host_keys.clone(),
+        node_key: context.config.ssh.identity_file.as_deref().map(absolute),
+    }
+}
