@@ -5,6 +5,7 @@
 mod adopt;
 mod app;
 mod app_commands;
+mod app_follow;
 mod app_variables;
 pub mod args;
 mod backup;
@@ -73,6 +74,7 @@ use std::process::ExitCode;
 
 use windlass_adapters::git::libgit2;
 use windlass_operations as operations;
+use windlass_operations::app::release::followed;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::owner_keys;
 use windlass_report::report::escape::clean_lines;
@@ -194,6 +196,7 @@ fn run_here(
             render_guard::render(std::io::stdin().lock(), &global.access.directories())?;
             Ok(Exit::Done)
         }
+        ProgramCommand::ReleaseFollowed { order } => followed::run(session, &order),
         ProgramCommand::Forge(command) => forge::run(output, &command),
         ProgramCommand::Notify(command) => notify::run(output, &command),
         ProgramCommand::Cert(command) => cert::run(output, &command),

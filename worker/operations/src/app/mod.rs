@@ -11,6 +11,7 @@ mod draft;
 pub mod env;
 mod env_file;
 mod folder;
+mod follow;
 mod git_source;
 mod image;
 mod import;
@@ -37,4 +38,4 @@ mod wiring;
 mod words;
 
 pub use delivery::AppEdit;
-pub use options::{AppAddition, AppDatabase, AppRelease};
+pub use options::{AppAddition, AppDatabase, AppFollow, AppRelease};
