@@ -20,7 +20,7 @@ use super::pace::{self, QUIET, Sighting};
 use super::problem::FollowProblem;
 use super::release;
 use super::rule::{FollowRule, FollowedBranch, FollowedSource};
-use super::upstream::Upstream;
+use super::upstream::SourceAccess;
 
 const SOON: Duration = Duration::from_secs(2);
 const CI_POLL: Duration = Duration::from_secs(15);
@@ -57,7 +57,7 @@ struct Memory {
 /// What is read once for each commit of the cluster.
 struct AtHead {
     commit: String,
-    upstream: Upstream,
+    upstream: SourceAccess,
     latest: Option<ReleaseCommit>,
 }
 
@@ -150,7 +150,7 @@ impl SourceFollower {
         let commit = snapshot.commit.clone();
         let (context, source) = (Arc::clone(&self.context), self.rule.source.clone());
         let opening =
-            tokio::task::spawn_blocking(move || Upstream::open(&context, &snapshot, source));
+            tokio::task::spawn_blocking(move || SourceAccess::open(&context, &snapshot, source));
         let upstream = opening.await.map_err(anyhow::Error::from)??;
         // The owner may have corrected the stack.
         self.memory.unusable = None;

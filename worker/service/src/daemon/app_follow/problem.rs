@@ -99,8 +99,8 @@ impl FollowProblem {
             ),
             Self::Release(failure) => of_failure(failure),
             Self::ComposeChanged => (
-                "The Compose file in the repository of {} has changed; only its image was released.",
-                Step::new("Review the difference and take it over:")
+                "The Compose file in the repository of {} has changed, and waits for `windlass app sync`.",
+                Step::new("Only the image was released. Review the difference and take it over:")
                     .command(format!("windlass app sync {stack}")),
             ),
         }

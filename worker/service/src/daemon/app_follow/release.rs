@@ -9,14 +9,14 @@ use super::context::{FollowContext, absolute, isolated, printed};
 use super::history;
 use super::order::{COMMAND, GitSettings, ReleaseFailure, ReleaseOrder, ReleaseTarget};
 use super::rule::{self, FollowRule};
-use super::upstream::Upstream;
+use super::upstream::SourceAccess;
 
 /// Returns no failure if another push came first: the next pass decides again.
 pub(super) async fn run(
     context: &FollowContext,
     rule: &FollowRule,
     version: &str,
-    upstream: &Upstream,
+    upstream: &SourceAccess,
 ) -> Result<Option<ReleaseFailure>> {
     let _alone = context.releasing.lock().await;
     let reconciler = &context.deployer.reconciler;

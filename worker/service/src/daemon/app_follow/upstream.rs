@@ -20,7 +20,7 @@ use super::order::{GitSettings, server_of};
 use super::problem::FollowProblem;
 use super::rule::{FollowedBranch, FollowedSource};
 
-pub(super) struct Upstream {
+pub(super) struct SourceAccess {
     query: VersionQuery,
     pub(super) git: GitSettings,
     pub(super) forge: Option<ApplicationForge>,
@@ -33,7 +33,7 @@ enum VersionQuery {
     Tag(String, RegistryTag),
 }
 
-impl Upstream {
+impl SourceAccess {
     /// Blocks.
     pub(super) fn open(
         context: &FollowContext,
