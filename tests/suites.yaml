@@ -1602,6 +1602,22 @@ suites:
       - worker/operations/src/app/
       - worker/service/src/deploy/sources.
 
+  - name: push-to-deploy
+    image: stack
+    on_demand: true
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e onboarding::push_to_deploy::"
+    inputs:
+      - tests/gitea/serve.sh
+      - tests/tests/onboarding/push_to_deploy.
+      - worker/adapters/src/forge/ci.rs
+      - worker/adapters/src/registry.rs
+      - worker/operations/src/app/follow.rs
+      - worker/operations/src/app/release/followed/
+      - worker/service/src/announced_pushes.rs
+      - worker/service/src/daemon/app_follow/
+
   - name: on-the-node
     image: bare
     needs: [authority, delay, package]

@@ -7,6 +7,7 @@ mod lockouts;
 mod on_the_node;
 mod owner;
 mod provider;
+mod push_to_deploy;
 mod quick_start;
 mod refusals;
 mod registrar;

@@ -36,6 +36,11 @@ fn a_commit_reaches_the_remote_exactly() {
 }
 
 #[test]
+fn a_worker_follows_branches_and_tags() {
+    run("follow");
+}
+
+#[test]
 fn a_refusal_changes_nothing() {
     run("refusal");
 }

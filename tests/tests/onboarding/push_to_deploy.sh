@@ -1,0 +1,144 @@
+#!/bin/bash
+# push_to_deploy.sh HUB NODE: the steps of push_to_deploy.rs, on the owner's computer, which has the address HUB.
+# Gitea and the worker reach each other on loopback, through SSH.
+set -Eeuo pipefail
+trap 'echo "failed in line $LINENO (called from ${BASH_LINENO[*]}): $BASH_COMMAND" >&2' ERR
+trap '[ $? = 0 ] || on "journalctl -u windlass -n 40 -o cat" >&2; jobs -p | xargs -r kill' EXIT
+hub=$1 node=$2 gitea=http://127.0.0.1:3000 worker=http://127.0.0.1:8320
+tests=$(realpath "$(dirname "$0")/../..")
+
+on() { ssh -o StrictHostKeyChecking=accept-new "root@$node" "$1"; }
+commit() { git -C ~/"$1" add --all && git -C ~/"$1" commit --quiet --message Edit; }
+visit() { curl -fsS -m 30 -H "Host: $1.example.org" "http://$node/"; }
+tip() { git -C ~/"$1" rev-parse HEAD; }
+# publish APPLICATION VERSION
+publish() { echo "$1 $2" >~/"$1/page" && commit "$1" && git -C ~/"$1" push --quiet origin main; }
+releases() { git pull --quiet && git rev-list --count --grep "^Windlass-Follow: $1 " HEAD; }
+commit_status() { api GET "repos/ops/$1/commits/$(tip "$1")/status" | jq -r '.statuses[]? | "\(.context) \(.status) \(.target_url)"'; }
+report_ci() { api POST "repos/ops/$1/statuses/$(tip "$1")" "{\"context\": \"tests\", \"state\": \"$2\"}" >/dev/null; }
+configure_worker() { on "sed -i '$1' /etc/windlass/worker.yaml && systemctl restart windlass"; }
+
+# api METHOD PATH [JSON]
+api() {
+    echo "Authorization: token $(cat ~/gitea/ops.token)" |
+        curl -sS --fail-with-body -m 60 -H @- -H 'Content-Type: application/json' -X "$1" ${3:+--data "$3"} "$gitea/api/v1/$2"
+}
+
+# expect PATTERN COMMAND...: waits until the command's output matches, however it is wrapped.
+expect() {
+    local deadline=$((SECONDS + 150)) output
+    until output=$("${@:2}" 2>&1 || true) && tr -s '\n ' ' ' <<<"$output" | grep -E -- "$1" >/dev/null; do
+        ((SECONDS < deadline)) || { echo "expected $1, found: $output" >&2 && return 1; }
+        sleep 1
+    done
+    echo "$output" | tee -a ~/printed
+}
+
+start_servers() {
+    sh "$tests/gitea/serve.sh" ~/gitea 3000 >gitea.log 2>&1 &
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=Hub -addext "subjectAltName=IP:$hub" \
+        -keyout hub.key -out hub.pem 2>/dev/null
+    "$tests/lab/images/hub.py" "$hub" 5000 hub.pem hub.key node:18 node.tar '{}' >hub.log 2>&1 &
+    on 'cat >/etc/ssl/certs/hub.pem' <hub.pem
+    ssh -N -R 3000:127.0.0.1:3000 -L 8320:127.0.0.1:8320 "root@$node" >tunnel.log 2>&1 &
+    expect '"version"' api GET version
+    printf '[http]\nextraHeader = Authorization: token %s\n' "$(cat gitea/ops.token)" >>.gitconfig
+    for name in shop wiki cluster; do
+        api POST user/repos "{\"name\": \"$name\", \"private\": true, \"default_branch\": \"main\"}" >/dev/null
+        api PUT "repos/ops/$name/collaborators/windlass" '{"permission": "admin"}'
+    done
+}
+
+write_applications() {
+    for name in shop wiki; do
+        git init --quiet -b main $name
+        git -C $name remote add origin $gitea/ops/$name.git
+        printf 'FROM node:18\nCOPY . /app\nEXPOSE 3000\nCMD ["/usr/bin/node", "/app/server.js"]\n' >$name/Dockerfile
+        cat >$name/server.js <<'END'
+const page = require("fs").readFileSync("/app/page");
+const server = require("http").createServer((_, response) => response.end(page)).listen(3000);
+process.on("SIGTERM", () => server.close(() => process.exit()));
+END
+        publish $name 1
+    done
+}
+
+add() {
+    windlass init cluster --domain example.org --no-https --accept-host-key --node "root@$node"
+    cd cluster
+    local -x FOLLOW_TOKEN
+    FOLLOW_TOKEN=$(cat ~/gitea/windlass.token)
+    windlass app add ../shop --host shop.example.org --follow --follow-token --forge gitea | tee -a ~/printed
+    windlass app add $gitea/ops/wiki.git --host wiki.example.org --follow --follow-token --forge gitea --wait-for-ci
+    grep -q '^components:' cluster.yaml || echo 'components:' >>cluster.yaml
+    sed -i "s/min_healthy_time: 10s/min_healthy_time: 1s/
+        /^components:/a\\  swarm: { vars: { settings: { registry-mirrors: ['https://$hub:5000'] } } }" cluster.yaml
+    commit cluster
+    windlass worker install --yes
+    # Only a webhook can start a release in time.
+    configure_worker "s/poll: 10s/poll: 1h/; 1a public_url: $worker"
+    git push
+    for name in shop wiki; do
+        expect "$name 1" visit $name
+        expect /hooks/gitea api GET repos/ops/$name/hooks
+    done
+}
+
+start_load() {
+    for name in shop wiki; do
+        while sleep 0.2; do visit $name || true; done >>~/answered 2>>~/failed &
+    done
+}
+
+ten_pushes_make_one_release() {
+    publish wiki 2
+    report_ci wiki pending
+    for version in {2..11}; do publish shop "$version"; done
+    expect "/shop success $worker/clusters/.*/rolls/" commit_status shop
+    [ "$(visit shop)" = 'shop 11' ]
+    [ "$(releases shop)" = 1 ]
+    curl -fsS "$(commit_status shop | cut -d ' ' -f 3)" | grep 'Release shop' >/dev/null
+}
+
+a_release_waits_for_ci_and_a_revert_stays() {
+    [ "$(releases wiki)" = 0 ]
+    git revert --no-edit HEAD
+    git push -o no-wait
+    report_ci wiki success
+    expect '/wiki success' commit_status wiki
+    [ "$(visit wiki)" = 'wiki 2' ]
+    [ "$(visit shop)" = 'shop 1' ]
+    [ "$(releases shop)" = 1 ]
+}
+
+the_cluster_moves_to_a_protected_branch() {
+    git pull --quiet
+    git remote add forge $gitea/ops/cluster.git
+    git push --quiet --no-verify forge main
+    git push --quiet --set-upstream forge main
+    api POST repos/ops/cluster/branch_protections '{"rule_name": "main"}' >/dev/null
+    on 'install -m 640 -g windlass /dev/stdin /etc/windlass/worker/git-token' <~/gitea/windlass.token
+    configure_worker "s/poll: 1h/poll: 2s/; s| url: .*| url: $gitea/ops/cluster.git\n      token_file: worker/git-token|"
+    publish shop 12
+    expect '/shop error' commit_status shop
+    expect 'cannot push the release of shop.*protected branch' on 'windlass status'
+    api DELETE repos/ops/cluster/branch_protections/main
+    expect '/shop success' commit_status shop
+    [ "$(visit shop)" = 'shop 12' ]
+    expect 'Nothing needs attention' on 'windlass status'
+}
+
+no_request_failed_and_no_token_was_logged() {
+    diff /dev/null ~/failed
+    sort ~/answered | uniq -c
+    if on 'journalctl -u windlass' | grep -cFf ~/gitea/windlass.token; then false; fi
+}
+
+ssh-add -q ~/.ssh/servers
+git config --global user.name You
+git config --global user.email you@example.org
+for step in start_servers write_applications add start_load ten_pushes_make_one_release a_release_waits_for_ci_and_a_revert_stays \
+    the_cluster_moves_to_a_protected_branch no_request_failed_and_no_token_was_logged; do
+    echo "$SECONDS s: $step" | tee -a ~/printed
+    $step
+done
