@@ -48,7 +48,7 @@ impl SharedRolls {
     }
 
     /// Whether other workers roll this cluster too.
-    pub(super) fn is_shared(&self) -> bool {
+    pub(crate) fn is_shared(&self) -> bool {
         self.mode == RollMode::EachTurn
     }
 

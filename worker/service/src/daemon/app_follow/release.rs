@@ -8,7 +8,7 @@ use windlass_adapters::git::source::GitSourceExt as _;
 use super::context::{FollowContext, absolute, isolated, printed};
 use super::order::{COMMAND, GitSettings, ReleaseFailure, ReleaseOrder, ReleaseTarget};
 use super::rule::{self, FollowRule};
-use super::upstream::Upstream;
+use super::upstream::SourceAccess;
 use super::{history, outcome};
 
 /// Returns no failure if another push came first: the next pass decides again.
@@ -16,7 +16,7 @@ pub(super) async fn run(
     context: &FollowContext,
     rule: &FollowRule,
     version: &str,
-    upstream: &Upstream,
+    upstream: &SourceAccess,
 ) -> Result<Option<ReleaseFailure>> {
     let _alone = context.releasing.lock().await;
     let reconciler = &context.deployer.reconciler;
