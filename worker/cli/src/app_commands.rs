@@ -50,7 +50,7 @@ pub(crate) enum EverydayCommand {
     Env(EnvArgs),
     /// Commits an application's previous version, and keeps its variables and data.
     ///
-    /// Repeating it goes back further.
+    /// Repeating it rolls back further.
     Rollback {
         #[command(flatten)]
         edit: EditArgs,

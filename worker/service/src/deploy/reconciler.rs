@@ -21,6 +21,7 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::ClusterName;
 use windlass_model::model::Model;
 use windlass_model::snapshot::Snapshot;
+use windlass_report::report::message::Text;
 
 use super::abandoned_roll::overtake;
 use super::active_roll::SharedRolls;
@@ -95,8 +96,13 @@ impl<F: Fleet> Reconciler<F> {
             cluster,
         ))
         .await?;
-        if surveys.with_details(cluster).1.failed.releases != failed.releases {
-            surveys.change_with_details(cluster, |_, details| details.failed = Arc::clone(&failed));
+        let shown = failed
+            .releases
+            .iter()
+            .map(|it| (it.report.clone(), Text::list(it.stacks(), 3)));
+        let shown = Arc::new(Vec::from_iter(shown));
+        if surveys.with_details(cluster).1.failed != shown {
+            surveys.change_with_details(cluster, |_, details| details.failed = shown);
         }
         Ok(failed)
     }

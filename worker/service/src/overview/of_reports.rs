@@ -72,13 +72,12 @@ pub(super) fn failed_releases(known: &KnownCluster) -> Vec<Alert> {
     let earlier = known
         .details
         .failed
-        .releases
         .iter()
-        .filter(|it| latest.is_none_or(|last| last.commit != it.report.commit));
-    let alerts = earlier.map(|release| {
-        let report = &release.report;
+        .filter(|(report, _)| latest.is_none_or(|last| last.commit != report.commit));
+    let alerts = earlier.map(|(report, stacks)| {
         let mut message = known.told(report, &report.outcome);
-        let headline = Text::list(release.stacks(), 3)
+        let headline = stacks
+            .clone()
             .words(": the release ")
             .join(Text::commit(&report.commit, &report.subject));
         let cause = std::mem::replace(&mut message.headline, headline.words(" is not live."));

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Weak};
 
 use jiff::{SignedDuration, Timestamp, Zoned};
+use windlass_adapters::store::reports::Report;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::{HostName, Label};
 use windlass_report::health::{AlertTracker, Availability, HealthFacts, HealthGrid};
@@ -14,7 +15,6 @@ use windlass_report::report::message::Text;
 
 use super::application_log::LogReader;
 use super::progress::DeployProgress;
-use crate::deploy::failed_releases::FailedReleases;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -29,7 +29,8 @@ pub struct SurveyDetails {
     pub(crate) applications: Arc<ApplicationTable>,
     /// The commit that each application runs.
     pub(crate) code: Arc<BTreeMap<String, Text>>,
-    pub(crate) failed: Arc<FailedReleases>,
+    /// The report and the stacks of each failed release that later rolls leave out.
+    pub(crate) failed: Arc<Vec<(Report, Text)>>,
     pub(crate) rollback: Option<RollbackTurn>,
     /// By site; without those that were not looked up, or got no answer.
     pub(crate) dns: Arc<BTreeMap<Label, SiteLookup>>,
