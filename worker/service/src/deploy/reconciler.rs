@@ -99,7 +99,7 @@ impl<F: Fleet> Reconciler<F> {
         let shown = failed
             .releases
             .iter()
-            .map(|it| (it.report.clone(), Text::list(it.stacks(), 3)));
+            .map(|it| (it.report.clone(), Text::list(it.subjects(), 5)));
         let shown = Arc::new(Vec::from_iter(shown));
         if surveys.with_details(cluster).1.failed != shown {
             surveys.change_with_details(cluster, |_, details| details.failed = shown);
@@ -188,10 +188,7 @@ impl<F: Fleet> Reconciler<F> {
         };
         let mut nodes = None;
         let log_in = |model: &Model| nodes = Some(self.roller.log_in(model));
-        let (source, failed) = (&self.pipeline.source, self.failed_releases().await?);
-        let snapshot = failed
-            .to_roll(source, source.written_snapshot(&commit).await?, kind)
-            .await?;
+        let (source, snapshot) = (&self.pipeline.source, self.to_roll(&commit, kind).await?);
         let prepared = self.prepare(snapshot, log_in).await?;
         let Some((rendered, nodes)) = prepared.sound().zip(nodes) else {
             return Ok(refused(&prepared));
@@ -202,8 +199,10 @@ impl<F: Fleet> Reconciler<F> {
             let why = format!("the rolling task {task} is in progress");
             return Err(EventError::RetryAfter(rolling_task::ROLL_RETRY, why));
         }
+
         renamed_cluster::examine(source, &commit, &rendered.model, &mut observed).await?;
         let abandoned = self.sharing.forsaken(&observed)?;
+        self.require_known_stacks(rendered, &observed).await?;
         let prepared = self.with_certificates(prepared, &*nodes, &observed).await?;
         let Some(rendered) = prepared.sound() else {
             return Ok(refused(&prepared));
@@ -231,6 +230,27 @@ impl<F: Fleet> Reconciler<F> {
             nodes,
             abandoned,
         })))
+    }
+
+    async fn to_roll(&self, commit: &str, kind: EventKind) -> Result<Snapshot, EventError> {
+        let (source, failed) = (&self.pipeline.source, self.failed_releases().await?);
+        Ok(failed
+            .to_roll(source, source.written_snapshot(commit).await?, kind)
+            .await?)
+    }
+
+    async fn require_known_stacks(
+        &self,
+        next: &RenderedCommit,
+        observed: &Observed,
+    ) -> Result<(), EventError> {
+        let failed = self.failed_releases().await?;
+
+        if Box::pin(failed.forget_overtaken(&self.pipeline, &next.bundle, observed)).await? {
+            let why = "another roll has changed an application whose release had failed";
+            return Err(EventError::Retry(why.to_owned()));
+        }
+        Ok(())
     }
 
     /// The newest commit of the watched branch, or the result that stands in place of its plan.

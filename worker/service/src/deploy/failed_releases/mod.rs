@@ -14,12 +14,15 @@ use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::Store;
 use windlass_adapters::store::reports::Report;
+use windlass_engine::observed::Observed;
 use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_model::ids::ClusterName;
 use windlass_model::model;
+use windlass_model::release::Bundle;
 use windlass_model::snapshot::Snapshot;
 
 use super::unresolved::is_good;
+use crate::pipeline::branch::Pipeline;
 pub(crate) use release::FailedRelease;
 use release::Retried;
 
@@ -189,6 +192,38 @@ impl FailedReleases {
             source.write_note(&snapshot.commit, &files_of(&left_out))?;
         }
         Ok(snapshot)
+    }
+
+    /// Forgets the releases whose stacks a manual roll or another worker has changed, because leaving
+    /// them out could downgrade an application. Returns whether there were any. `next` is about to roll.
+    pub(super) async fn forget_overtaken(
+        &self,
+        pipeline: &Pipeline,
+        next: &Bundle,
+        observed: &Observed,
+    ) -> Result<bool> {
+        let mut overtaken = Vec::from_iter(
+            self.releases
+                .iter()
+                .filter(|it| !it.are_stacks_as_in(next, observed)),
+        );
+        let Some(rolled) = self.rolled.as_ref().filter(|_| !overtaken.is_empty()) else {
+            return Ok(false);
+        };
+        if let Some(live) = pipeline.bundle_of(rolled).await {
+            overtaken.retain(|it| !it.are_stacks_as_in(&live, observed));
+        }
+        if overtaken.is_empty() {
+            return Ok(false);
+        }
+        let _alone = UPDATING.lock().await;
+        let mut list: Self = pipeline.source.note(NOTE);
+        list.releases.retain(|it| !overtaken.contains(&it));
+        let mut files: EarlierFiles = pipeline.source.note(&next.commit);
+        files.retain(|path, _| !overtaken.iter().any(|it| it.files.contains_key(path)));
+        pipeline.source.write_note(&next.commit, &files)?;
+        pipeline.source.write_note(NOTE, &list)?;
+        Ok(true)
     }
 
     pub(crate) fn contains(&self, commit: &str) -> bool {

@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 use windlass_adapters::git::earlier_files::EarlierFiles;
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::reports::Report;
+use windlass_engine::observed::Observed;
 use windlass_engine::outcome::OutcomeExt as _;
+use windlass_model::release::{Bundle, ReleaseMeta};
 use windlass_model::snapshot::Snapshot;
 
 /// All changes of a roll that changed a stack and was rolled back.
@@ -58,6 +60,44 @@ impl FailedRelease {
             .keys()
             .filter_map(|path| stack_of(path))
             .collect()
+    }
+
+    /// Its stacks, and its files that belong to none of them.
+    pub(crate) fn subjects(&self) -> Vec<&str> {
+        let stacks = self.stacks();
+        let others = self
+            .files
+            .keys()
+            .filter(|path| application_of(path, &stacks).is_none() && !path.starts_with('.'));
+        stacks
+            .iter()
+            .copied()
+            .chain(others.map(String::as_str))
+            .collect()
+    }
+
+    /// Whether its stacks are as in this bundle on some node, unless no node that answers has them.
+    pub(super) fn are_stacks_as_in(&self, bundle: &Bundle, observed: &Observed) -> bool {
+        self.stacks().into_iter().all(|stack| {
+            let folder = format!("/stacks/{stack}/");
+            let digests = |release: &ReleaseMeta| {
+                let files = release
+                    .files
+                    .iter()
+                    .filter(|(path, _)| path.as_str().contains(&folder));
+                Vec::from_iter(files.map(|(_, file)| file.digest))
+            };
+            let pairs = bundle.releases.iter().filter_map(|(node, release)| {
+                Some((
+                    digests(observed.state(node)?.current.as_ref()?),
+                    digests(&release.meta),
+                ))
+            });
+            let pairs = Vec::from_iter(
+                pairs.filter(|(live, wanted)| !live.is_empty() || !wanted.is_empty()),
+            );
+            pairs.is_empty() || pairs.iter().any(|(live, wanted)| live == wanted)
+        })
     }
 
     /// Whether `next` has all its files as they are live.

@@ -3,13 +3,14 @@
 use windlass_adapters::queue::EventKind;
 
 use super::fixture::DeployFixture;
+use crate::pipeline::error::EventError;
 
 const STACKS: &str = "\
 name: stacks
 description: Stands in for Docker.
 on: all
 files:
-  - { each: stack in definitions.stacks, path: '/etc/{{ stack.key }}', content: '{{ stack.value.version }}' }
+  - { each: stack in definitions.stacks, path: '/etc/stacks/{{ stack.key }}/version', content: '{{ stack.value.version }}' }
 gates:
   - { each: stack in definitions.stacks, command: '{{ stack.value.version }}', hold: 0s, deadline: 1s }
 ";
@@ -95,5 +96,23 @@ async fn only_the_owner_retries_a_failure() {
     assert_eq!(outcome(&world, EventKind::Sweep).await, "unchanged");
     assert_eq!(state(&world).await, "good1 good2 shop");
     assert_eq!(outcome(&world, EventKind::Asked).await, "rolled out");
+    assert_eq!(state(&world).await, "slow good2");
+}
+
+#[tokio::test]
+async fn a_release_that_another_roll_has_made_live_stays() {
+    let world = two_applications().await;
+    assert_eq!(push(&world, "shop:slow").await, "rolled back");
+    assert_eq!(push(&world, "wiki:good2").await, "rolled out");
+    world.fleet.finish_starting();
+    let mut other = world.another("manual");
+    other.sharing.mode = world.deploy.sharing.mode;
+    let manual = Box::pin(other.run(&world.event(EventKind::Asked))).await;
+    assert_eq!(manual.unwrap().report.unwrap().outcome.word(), "rolled out");
+    assert!(matches!(
+        world.trouble(EventKind::Sweep).await,
+        EventError::Retry(_)
+    ));
+    assert_eq!(outcome(&world, EventKind::Sweep).await, "unchanged");
     assert_eq!(state(&world).await, "slow good2");
 }
