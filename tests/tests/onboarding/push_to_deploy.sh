@@ -121,6 +121,9 @@ a_failed_build_blocks_no_other_application() {
     [ "$(visit wiki), $(visit shop)" = 'wiki 3, shop 1' ]
     expect "shop: the release .* is not live.*wiki runs $(tip wiki | cut -c -7) .Edit. of 20" on 'windlass status'
     sed -i '/RUN false/d' ~/shop/Dockerfile
+    publish shop corrected
+    expect '/shop success' commit_status shop
+    expect 'Nothing needs attention' on 'windlass status'
 }
 
 the_cluster_moves_to_a_protected_branch() {
