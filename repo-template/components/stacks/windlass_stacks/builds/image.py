@@ -77,12 +77,19 @@ def _run_with_bases(recipe: Recipe, arguments: list[str], environment: dict[str,
             if recipe.pull or not pulls.is_present(image):
                 raise _NeedsBase(image)
 
+    repeats = 0
     while True:
         try:
             _run(arguments, environment, report, note_base)
             break
         except _NeedsBase as needed:
             _pull_base(pulls.of(needed.image, logins=recipe.logins), report)
+        except StepError as error:
+            # BuildKit may share a step with the build that was just cancelled, whose client is gone.
+            repeats += 1
+            if repeats > 3 or not error.output or "no active session" not in error.output[-1]:
+                raise
+            time.sleep(repeats)
     for image in bases:
         extra_images.keep_for(image, recipe.image)
 
