@@ -35,6 +35,7 @@ release:
     # What earlier releases stored.
     - suite: stored-state
     - { suite: backups-store, components: [backup-offsite] }
+    - { suite: dns-failover, components: [dns-failover] }
     - { suite: dnssec, components: [dnssec] }
     - { suite: forwards-nat, components: [nat] }
     - { suite: real-kernel-gre, components: [gre] }
@@ -1631,6 +1632,20 @@ suites:
       - worker/operations/src/init/
       - worker/operations/src/remote_worker/
       - worker/operations/src/setup/
+
+  - name: dns-failover
+    image: core
+    tests: ["windlass-tests::e2e onboarding::dns_failover::"]
+    inputs:
+      - repo-template/components/bind-
+      - repo-template/components/dns-failover/
+      - repo-template/components/haproxy/haproxy.cfg.tera
+      - tests/lab/dns-provider.sh
+      - tests/tests/onboarding/dns_failover.
+      - worker/cli/src/doctor_
+      - worker/model/src/model/dns_failover.rs
+      - worker/operations/src/failover/
+      - worker/operations/src/setup/dns_records.rs
 
   - name: lockouts-network
     image: core

@@ -38,6 +38,8 @@ definition_vars:
       refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong in components/bind-primary/named.conf.tera }]
 
 offers:
+  # named.conf has the zones of dns-failover.
+  response_policies: [{ unit: named, when: '"dns-failover" in node.roles' }]
   # Only where named listens, so that a resolver may have port 53 in another network.
   ports:
     - { port: [53/udp, 53], for: everyone, when: vars.networks | length == 0 }
@@ -116,6 +118,10 @@ checks:
           fi
       done
       mkdir -p /var/cache/bind
+      {%- if "dns-failover" in node.roles %}
+      # The zone files of dns-failover appear only in the turn. The next check reads the others.
+      if [ ! -e /var/cache/bind/windlass-policy.db ]; then exec named-checkconf /etc/bind/named.conf; fi
+      {%- endif %}
       if ! grep -qF '"/var/lib/bind/signed/' /etc/bind/named.conf; then exec named-checkconf -z /etc/bind/named.conf; fi
       # Signed copies are made in the turn: their sources stand in for them.
       trial=$(mktemp)

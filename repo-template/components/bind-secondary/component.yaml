@@ -32,6 +32,8 @@ definition_vars:
       refuse: [{ pattern: '^(zone|view|options|key|acl|logging)\s.*\{', hint: it begins a statement of its own. These belong in components/bind-secondary/named.conf.tera }]
 
 offers:
+  # named.conf has the zones of dns-failover.
+  response_policies: [{ unit: named, when: '"dns-failover" in node.roles' }]
   # Only where named listens, so that a resolver may have port 53 in another network.
   ports:
     - { port: [53/udp, 53], for: everyone, when: vars.networks | length == 0 }
@@ -64,9 +66,9 @@ files:
     secret: true
 
 checks:
-  # A machine with bind9-utils alone lacks the directory.
+  # A machine with bind9-utils alone lacks the directory. The zone files of dns-failover appear only in the turn.
   - label: named-checkconf -z /etc/bind/named.conf
-    run: mkdir -p /var/cache/bind && named-checkconf -z /etc/bind/named.conf
+    run: mkdir -p /var/cache/bind && named-checkconf{% if not "dns-failover" in node.roles %} -z{% endif %} /etc/bind/named.conf
     finding: '(?<file>/etc/bind/[^:\s]+):(?<line>\d+): (?<message>.+)'
   # A key that is used and nowhere defined is found by nobody until transfers are refused.
   - label: every key that is used is defined

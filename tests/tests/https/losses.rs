@@ -16,11 +16,11 @@ fn neither_a_stopped_haproxy_nor_a_lost_disk_costs_a_certificate() -> Result<()>
     a_lost_disk(&mut place)
 }
 
-/// The owner names the root of their own authority once, and a machine that is down delays no
-/// site's order.
+/// The owner names the root of their own authority once, and a machine that is down costs no
+/// order while its address is published.
 #[test]
 #[ignore = "lab: needs root"]
-fn a_root_is_named_once_and_a_dead_machine_holds_up_no_order() -> Result<()> {
+fn a_root_is_named_once_and_a_dead_machine_costs_no_order() -> Result<()> {
     let place = HttpsFixture::rooted()?;
     place.add_blog()?;
     let listed = place.worker.says(&["cert", "list"])?;
@@ -28,12 +28,11 @@ fn a_root_is_named_once_and_a_dead_machine_holds_up_no_order() -> Result<()> {
     place.lab.node("vps3").kill()?;
     place.cluster.write_ordered_site("shop", 8083)?;
     place.push("Add the shop")?;
-    // The authority chooses one of the addresses by itself.
-    place.until("the shop's certificate is ordered", || {
-        place.authority.orders() == 2
+    let reason = format!("the order waits until {}", place.lab.node("vps3").ip());
+    place.until("the shop's order waits", || {
+        place.worker.log_tail(usize::MAX).contains(&reason)
     })?;
-    let told = place.worker.log_tail(usize::MAX);
-    ensure!(told.contains("ignoring an address"), "{told}");
+    ensure!(place.authority.orders() == 1, "an order was spent");
     Ok(())
 }
 

@@ -13,6 +13,8 @@ use super::owner::Owner;
 /// What the quick start installs.
 pub(super) const PACKAGES: &str = "age bubblewrap ca-certificates curl git haproxy iptables iputils-ping \
     openssl procps socat wireguard-go wireguard-tools";
+/// What `dns-failover` installs.
+pub(super) const DNS_PACKAGES: &str = "bind9 bind9-dnsutils bind9-utils python3";
 pub(super) const BUSY_APT: &str = include_str!("../../lab/busy-apt.sh");
 /// In each direction.
 const DELAY: Duration = Duration::from_millis(50);

@@ -142,7 +142,7 @@ impl OrderingFixture {
             .join("../repo-template/components/haproxy/haproxy.cfg.tera");
         let template = fs::read_to_string(template)?;
         let (_, lines) = template
-            .split_once("{%- if workers | length > 1 %}")
+            .split_once("{%- elif workers | length > 1 %}")
             .context("what several workers need")?;
         let (lines, _) = lines.split_once("{%- endif %}").context("its end")?;
         let lines = lines.replace("{{ workers | length }}", "2");

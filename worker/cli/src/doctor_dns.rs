@@ -8,6 +8,7 @@ use clap::Args;
 use futures_util::{StreamExt as _, stream};
 use hickory_proto::rr::{self, RData};
 use windlass_model::model::RecordType;
+use windlass_model::model::dns_failover::FailoverZone;
 use windlass_model::model::names::is_under;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::dns_records::{self, OwnerRecords};
@@ -17,6 +18,7 @@ use windlass_service::acme::{DnsLookup, Resolver, ResolverExt as _};
 
 use super::Exit;
 use super::doctor_delegation::{ParentAnswer, ask_parent, host};
+use super::doctor_failover;
 use super::session::Session;
 
 const QUERIES_AT_ONCE: usize = 16;
@@ -46,7 +48,13 @@ pub(super) async fn run(session: &Session<'_>, args: &DnsCheckArgs) -> anyhow::R
     };
     let resolver = Resolver::asking(args.resolver.clone());
     let needed = dns_records::needed(&model);
-    let (answers, unchecked) = Box::pin(look_up(&resolver, &needed)).await;
+    let (mut answers, unchecked) = Box::pin(look_up(&resolver, &needed)).await;
+    let failover = FailoverZone::of(&model);
+    if let Some(zone) = &failover {
+        let surplus = Box::pin(conflicts(&resolver, &answers, &zone.name)).await;
+        answers.extend(surplus);
+    }
+    let servers = doctor_failover::name_servers(failover.as_ref()).await;
     let nothing = BTreeSet::new();
     let (mut checks, mut found, mut failure) = (Vec::new(), OwnerRecords::new(), None);
     for (key, answer) in answers {
@@ -64,21 +72,9 @@ pub(super) async fn run(session: &Session<'_>, args: &DnsCheckArgs) -> anyhow::R
         checks.push(DoctorCheck { what, ok, said });
         found.insert(key, answer.unwrap_or_default());
     }
+    let mut message = verdict(&needed, &checks, &servers, failure);
+    checks.extend(servers);
     let is_right = checks.iter().all(|check| check.ok);
-    let names: BTreeSet<&String> = needed.keys().map(|(name, _)| name).collect();
-    let mut message = match failure {
-        Some(why) => {
-            Message::new(Level::Attention, "DNS could not be verified.").about(Text::told(&why))
-        }
-        None if names.is_empty() => Message::new(Level::Fine, "No DNS record is needed."),
-        None if is_right => {
-            let headline = Text::from("DNS is correct for ").join(Text::list(names, 4));
-            Message::new(Level::Fine, headline.ended())
-        }
-        None => Message::new(Level::Attention, "DNS does not match the cluster.")
-            .about("Make these changes at your DNS provider or registrar.")
-            .about("Resolvers keep an old answer until its TTL expires."),
-    };
     if !unchecked.is_empty() {
         let text = Text::from(
             "The registrar's records were not checked: no separate parent zone was found for ",
@@ -91,6 +87,74 @@ pub(super) async fn run(session: &Session<'_>, args: &DnsCheckArgs) -> anyhow::R
         .output
         .result(&checks, || layout.with_details(&message, &changes))?;
     Ok(if is_right { Exit::Done } else { Exit::Findings })
+}
+
+/// `failure`: why a lookup had no answer.
+fn verdict(
+    needed: &OwnerRecords,
+    records: &[DoctorCheck],
+    servers: &[DoctorCheck],
+    failure: Option<String>,
+) -> Message {
+    let failing = Vec::from_iter(servers.iter().filter(|check| !check.ok));
+    let is_right = records.iter().all(|check| check.ok);
+    let names: BTreeSet<&String> = needed.keys().map(|(name, _)| name).collect();
+    let mut message = match failure {
+        Some(why) => {
+            Message::new(Level::Attention, "DNS could not be verified.").about(Text::told(&why))
+        }
+        None if is_right && !failing.is_empty() => Message::new(
+            Level::Attention,
+            "The records are correct, but a name server fails.",
+        ),
+        None if names.is_empty() => Message::new(Level::Fine, "No DNS record is needed."),
+        None if is_right => {
+            let headline = Text::from("DNS is correct for ").join(Text::list(names, 4));
+            Message::new(Level::Fine, headline.ended())
+        }
+        None => Message::new(Level::Attention, "DNS does not match the cluster.")
+            .about("Make these changes at your DNS provider or registrar.")
+            .about("Resolvers keep an old answer until its TTL expires."),
+    };
+    for DoctorCheck { what, said, .. } in &failing {
+        message = message.about(format!("The {what} fails: {said}."));
+    }
+    if failing.is_empty() {
+        return message;
+    }
+    message.about(
+        "Its node must be up and rolled out, and its provider must allow UDP and TCP port 53.",
+    )
+}
+
+/// The records to delete first: addresses in place of a CNAME, and a CNAME into the failover zone
+/// in place of addresses.
+async fn conflicts(resolver: &Resolver, answers: &Answers, zone: &str) -> Answers {
+    let mut found = Answers::new();
+    for ((name, kind), answer) in answers {
+        let others: &[RecordType] = match kind {
+            RecordType::Cname if answer.as_ref().is_ok_and(BTreeSet::is_empty) => {
+                &[RecordType::A, RecordType::Aaaa]
+            }
+            RecordType::A => &[RecordType::Cname],
+            _ => &[],
+        };
+        for &other in others {
+            let mut values = query(resolver, name, other).await.unwrap_or_default();
+            values.retain(|value| other != RecordType::Cname || is_under(value, zone));
+            if values.is_empty() {
+                continue;
+            }
+            if other == RecordType::Cname {
+                // The addresses that the resolver returned are those of the target.
+                for family in [RecordType::A, RecordType::Aaaa] {
+                    found.insert((name.clone(), family), Ok(BTreeSet::new()));
+                }
+            }
+            found.insert((name.clone(), other), Ok(values));
+        }
+    }
+    found
 }
 
 /// Also returns the zones whose delegation cannot be seen.
@@ -149,6 +213,7 @@ async fn query(
     let value = |data: &RData| match data {
         _ if data.record_type() != kind => None,
         RData::NS(server) => Some(host(&server.0)),
+        RData::CNAME(target) => Some(host(&target.0)),
         address => Some(address.to_string()),
     };
     let name = name.replace('*', "windlass-check");

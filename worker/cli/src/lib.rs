@@ -19,6 +19,7 @@ mod diff_update;
 mod doctor;
 mod doctor_delegation;
 mod doctor_dns;
+mod doctor_failover;
 mod drift;
 mod drill;
 mod event;

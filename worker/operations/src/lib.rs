@@ -13,6 +13,7 @@ pub mod copies;
 pub mod drill;
 pub mod examples;
 mod exit;
+pub mod failover;
 pub mod held;
 pub mod init;
 pub mod node;

@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 use windlass_model::codes::plan::SILENCED;
 use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
+use windlass_model::model::dns_failover::{DNS_FAILOVER, FailoverZone};
 use windlass_model::model::http_routing::{Routing, Zones, reach};
 use windlass_model::model::names::{DomainName, HostName};
 use windlass_model::model::record_set::RecordSet;
@@ -102,7 +103,7 @@ impl Machine<'_> {
         let model = self.model;
         match service {
             Service::Sites => self.node.has_role(model.cluster.edge.role.as_str()),
-            Service::Failover => self.node.has_role("consul-dns"),
+            Service::Failover => serves_failover(self.node),
             Service::Zone(name) => model.zones.get(name).is_some_and(|zone| {
                 model.nodes_of(&zone.primary).contains(&self.name)
                     || model.nodes_of(&zone.secondaries).contains(&self.name)
@@ -167,6 +168,10 @@ impl Machine<'_> {
         }
         list
     }
+}
+
+fn serves_failover(node: &Node) -> bool {
+    node.has_role("consul-dns") || node.has_role(DNS_FAILOVER)
 }
 
 fn listeners(model: &Model, ports: PortRange) -> Vec<&NodeName> {
@@ -282,12 +287,15 @@ impl<'a> Transition<'a> {
                 hosts.any(|host| self.resolved(host.as_str(), address) == Some(true))
             }
             Service::Failover => {
+                let was_delegated = FailoverZone::of(old)
+                    .is_some_and(|zone| zone.servers.values().any(|it| it.contains(&address)));
                 old.cluster.edge.aliases.is_some()
-                    && !new.nodes.values().any(|node| node.has_role("consul-dns"))
-                    && old
-                        .zones
-                        .keys()
-                        .any(|zone| self.is_published(Service::Zone(zone), address))
+                    && !new.nodes.values().any(|node| serves_failover(node))
+                    && (was_delegated
+                        || old
+                            .zones
+                            .keys()
+                            .any(|zone| self.is_published(Service::Zone(zone), address)))
             }
             Service::Forward(ports) => self.had_clients(ports, address),
         }

@@ -5,10 +5,11 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
+use windlass_model::model::dns_failover::FailoverZone;
 use windlass_model::model::names::DomainName;
 use windlass_model::model::record_set::RecordSet;
 use windlass_model::model::regressions::RegressionKind as Kind;
-use windlass_model::model::{RecordType, Zone, derive, zone_of};
+use windlass_model::model::{Model, RecordType, Zone, derive, zone_of};
 
 use super::commit::Commit;
 use super::difference::Regression;
@@ -76,6 +77,12 @@ pub(super) fn expectations(
     }
     builder.add_hosts();
     builder.all
+}
+
+/// The addresses that DNS failover may take out of an answer at any time.
+fn omittable_addresses(model: &Model) -> Vec<String> {
+    let edges = FailoverZone::of(model).map(|_| derive::edge_addresses(model));
+    edges.iter().flatten().map(ToString::to_string).collect()
 }
 
 fn addresses_by_name(zones: &BTreeMap<&DomainName, Vec<RecordSet>>) -> BTreeSet<(String, IpAddr)> {
@@ -158,11 +165,18 @@ impl Builder<'_> {
             (*count, set)
         }));
         ranked.sort_by_key(|(rank, _)| *rank);
+        let omittable = omittable_addresses(self.commit.model);
         for (_, set) in ranked.into_iter().take(most) {
+            let may_shrink =
+                set.values.len() > 1 && set.values.iter().all(|it| omittable.contains(it));
             let request = records(
                 &absolute(&set.name, name),
                 &set.kind.to_string(),
-                &set.values,
+                if may_shrink {
+                    &[]
+                } else {
+                    set.values.as_slice()
+                },
             );
             self.add(Some(zone), &request, &NameRule::Answered);
         }

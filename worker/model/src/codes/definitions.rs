@@ -118,7 +118,7 @@ super::codes! {
     RETIRED = "WL165", "something still refers to a retired node",
         "A node with `retired` in its file is leaving the cluster: nothing may run on it or point to it, because clients would get no response. Move those services first. `windlass help machines` shows the steps.";
     NO_FAILOVER = "WL166", "a name that does not fail over",
-        "With `edge.aliases` the hosts of sites are aliases of DNS failover names, which omit a node while it is down. DNS allows no alias at the apex of a zone, beside other records of the same name, or as the target of an MX, NS or SRV record. Such a host keeps the addresses of all edge nodes. Browsers try the next address after a while; other clients may fail.";
+        "With `edge.aliases` the hosts of sites are aliases of DNS failover names, which omit a node while it is down. DNS allows no alias at the apex of a zone, beside other records of the same name, or as the target of an MX, NS or SRV record. Such a host keeps the addresses of all edge nodes, unless the zone is unsigned and all its name servers have the role `dns-failover`. Browsers try the next address after a while; other clients may fail.";
     STACK_BACKUP = "WL167", "data of a stack without a reliable backup",
         "Backups dump PostgreSQL, MariaDB and MySQL. The files of other databases are copied while the server writes, and may not be restorable: add a service with the same image, `x-schedule` and `depends_on` that writes a dump to a volume. System paths and volumes with their own driver or file system, such as NFS, are not backed up.";
     SECRET_IN_CLEAR = "WL170", "a secret that is not encrypted",

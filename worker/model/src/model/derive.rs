@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use super::dns_failover::{FailoverZone, FixedAddresses};
 use super::names::{DomainName, HostPattern};
 pub use super::rdata::wire::spellings;
 use super::record_set::{
@@ -11,7 +12,7 @@ use super::record_set::{
 };
 use super::scalars::Seconds;
 use super::zone::{RecordType, Zone};
-use super::{Defined, Model, Node, Site, address_of, challenge, rdata, zone_of};
+use super::{Defined, Model, Node, Site, address_of, challenge, rdata, zone_above, zone_of};
 use crate::collect::CollectMap as _;
 use crate::finding::Location;
 use crate::yaml::At;
@@ -64,13 +65,17 @@ pub(super) fn is_edge_alias(model: &Model, name: &str) -> bool {
     })
 }
 
-/// The hosts that keep their addresses although `edge.aliases` is set, each with the reason.
+/// The hosts that keep all addresses although `edge.aliases` is set, each with the reason.
 pub(super) fn unaliased(model: &Model) -> Vec<(&str, &'static str, Location)> {
     if model.cluster.edge.aliases.is_none() {
         return Vec::new();
     }
     let all = aliases(model, &written(model)).into_iter();
     all.filter_map(|(host, alias)| alias.err().map(|(why, at)| (host, why, at)))
+        .filter(|(host, ..)| {
+            zone_above(model, host)
+                .is_none_or(|(_, zone)| FixedAddresses::of(model, zone).is_some())
+        })
         .collect()
 }
 
@@ -169,7 +174,40 @@ fn own_records(model: &Model, name: &DomainName, zone: &Defined<Zone>) -> Sets {
             }
         }
     }
+    delegate_failover(model, name, zone, &mut sets);
     sets
+}
+
+/// Adds the delegation of the failover zone, if this zone is its parent.
+fn delegate_failover(model: &Model, name: &DomainName, zone: &Defined<Zone>, sets: &mut Sets) {
+    let is_child = |child: &FailoverZone| {
+        child.name != name.as_str()
+            && zone_above(model, &child.name).is_some_and(|(parent, _)| parent == name)
+    };
+    let Some(child) = FailoverZone::of(model).filter(is_child) else {
+        return;
+    };
+    let owner = relative(&child.name, name);
+    let place = zone.whole();
+    for (server, addresses) in child.servers {
+        add(
+            sets,
+            &owner,
+            RecordType::Ns,
+            zone.ttl.value,
+            format!("{server}."),
+            &place,
+        );
+        for address in addresses {
+            add_address(
+                sets,
+                &relative(&server, name),
+                zone.ttl.value,
+                address,
+                &place,
+            );
+        }
+    }
 }
 
 fn held_names(model: &Model) -> impl Iterator<Item = (&Defined<Site>, &At<HostPattern>)> {

@@ -21,6 +21,7 @@ mod custom_kinds;
 pub(crate) mod definition_secrets;
 pub mod definitions;
 pub mod derive;
+pub mod dns_failover;
 pub mod dns_provider;
 #[cfg(any(test, feature = "fixtures"))]
 pub mod example;

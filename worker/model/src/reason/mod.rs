@@ -7,6 +7,7 @@
 mod advice;
 mod built_in_change;
 mod command_end;
+mod dead_address;
 mod explained;
 mod not_yet;
 mod probe;
@@ -21,6 +22,7 @@ mod tests;
 pub use advice::Advice;
 pub use built_in_change::BuiltInChange;
 pub use command_end::CommandEnd;
+pub use dead_address::DeadAddress;
 pub use explained::ExplainedFailure;
 pub use not_yet::NotYet;
 pub use probe::{NO_ANSWER, NO_ROUTE, ProbeFailure, REFUSED, UNREACHABLE};

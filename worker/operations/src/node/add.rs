@@ -17,11 +17,12 @@ use crate::setup::{dns_records, owner_keys, yaml_edit};
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
 /// Roles that follow from the machine, or that one node has for the whole cluster.
-const NOT_SUGGESTED: [&str; 15] = [
+const NOT_SUGGESTED: [&str; 16] = [
     "edge",
     "web",
     "wireguard",
     "tinc",
+    "dns-failover",
     "dns-primary",
     "dns-secondary",
     "registry",

@@ -1,8 +1,10 @@
-//! The DNS records that only the owner can set: addresses of sites outside the repository's zones,
-//! and the delegation of those zones.
+//! The DNS records that only the owner can set: the hosts of sites outside the repository's zones,
+//! and the delegation of those zones and of the failover zone.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
+use windlass_model::model::dns_failover::FailoverZone;
 use windlass_model::model::names::is_under;
 use windlass_model::model::{Model, RecordType, address_of, derive, edge_networks, zone_of};
 use windlass_report::report::terminal::Layout;
@@ -10,7 +12,59 @@ use windlass_report::report::terminal::Layout;
 /// Values by name and type. An empty set means that there must be no such record.
 pub type OwnerRecords = BTreeMap<(String, RecordType), BTreeSet<String>>;
 
+/// Below a country's domain, these are usually a registry's, as in `co.uk`.
+const REGISTRY_LABELS: [&str; 9] = ["ac", "co", "com", "edu", "gov", "ne", "net", "or", "org"];
+
 pub fn needed(model: &Model) -> OwnerRecords {
+    let mut records = without_failover(model);
+    let Some(zone) = FailoverZone::of(model) else {
+        return records;
+    };
+    let is_ours = |name: &str| model.zones.keys().any(|it| is_under(name, it.as_str()));
+    if !is_ours(&zone.name) {
+        for (server, addresses) in &zone.servers {
+            set_addresses(&mut records, server, addresses);
+        }
+        let servers = zone.servers.keys().cloned().collect();
+        records.insert((zone.name.clone(), RecordType::Ns), servers);
+    }
+    if model.cluster.edge.aliases.is_none() {
+        return records;
+    }
+    for (name, site) in model.sites.iter().filter(|(_, site)| site.dns.manage) {
+        for host in site.held().map(|host| host.as_str()) {
+            if is_ours(host) || is_under(&zone.name, host) || is_bare_domain(host) {
+                continue;
+            }
+            records.remove(&(host.to_owned(), RecordType::A));
+            records.remove(&(host.to_owned(), RecordType::Aaaa));
+            let target = format!("{name}.{}", zone.name);
+            records.insert((host.to_owned(), RecordType::Cname), [target].into());
+        }
+    }
+    records
+}
+
+/// Whether the host looks like the apex of a zone, which cannot be a CNAME.
+fn is_bare_domain(host: &str) -> bool {
+    match Vec::from_iter(host.split('.')).as_slice() {
+        [_, second, top] => top.len() == 2 && REGISTRY_LABELS.contains(second),
+        labels => labels.len() < 3,
+    }
+}
+
+fn set_addresses(records: &mut OwnerRecords, host: &str, addresses: &[IpAddr]) {
+    for (kind, ipv4) in [(RecordType::A, true), (RecordType::Aaaa, false)] {
+        let family = addresses.iter().filter(|address| address.is_ipv4() == ipv4);
+        records.insert(
+            (host.to_owned(), kind),
+            family.map(ToString::to_string).collect(),
+        );
+    }
+}
+
+/// The records that the cluster would need without the component `dns-failover`.
+pub(crate) fn without_failover(model: &Model) -> OwnerRecords {
     let edge: Vec<_> = model
         .nodes
         .values()
@@ -22,13 +76,7 @@ pub fn needed(model: &Model) -> OwnerRecords {
         if zone_of(model, host).is_some() || !host.as_str().contains('.') {
             continue;
         }
-        for (kind, ipv4) in [(RecordType::A, true), (RecordType::Aaaa, false)] {
-            let family = edge.iter().filter(|address| address.is_ipv4() == ipv4);
-            records.insert(
-                (host.to_string(), kind),
-                family.map(ToString::to_string).collect(),
-            );
-        }
+        set_addresses(&mut records, host.as_str(), &edge);
     }
     for (name, sets) in derive::zones(model) {
         let mut others = model.zones.keys().filter(|other| *other != name);
@@ -67,5 +115,11 @@ pub fn changes(layout: &Layout, from: &OwnerRecords, to: &OwnerRecords) -> Strin
     if rows.is_empty() {
         return String::new();
     }
+    // An alias comes after its target's delegation, and providers refuse it beside other records.
+    rows.sort_by_cached_key(|[action, name, ..]| {
+        let alias = (name.clone(), RecordType::Cname);
+        (from.contains_key(&alias) || to.contains_key(&alias))
+            .then(|| (name.clone(), action == "add"))
+    });
     layout.table(["DNS", "NAME", "TYPE", "VALUE"], &rows)
 }

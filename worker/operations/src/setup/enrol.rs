@@ -9,6 +9,7 @@ use anyhow::{Context as _, Result, bail};
 use ipnet::IpNet;
 use serde_json::Value;
 use windlass_model::ids::NodeName;
+use windlass_model::model::dns_failover::DNS_FAILOVER;
 use windlass_model::model::{Cluster, Defined, Node, written};
 use windlass_report::report::message::{Step, Text};
 
@@ -187,6 +188,9 @@ impl NewMachine {
             }
             if is_common(&"dns-primary") && !self.inspection.services.contains_key(&53) {
                 roles.push(SECONDARY.to_owned());
+            }
+            if is_common(&DNS_FAILOVER) && !self.inspection.services.contains_key(&53) {
+                roles.push(DNS_FAILOVER.to_owned());
             }
         }
         if !roles.iter().any(|role| MESH_ROLES.contains(&role.as_str())) {
@@ -382,6 +386,7 @@ impl NodeDraft {
         let web = self.is_edge.then_some("80/tcp, 443/tcp");
         let of_roles = self.roles.iter().filter_map(|role| match role.as_str() {
             "dns-primary" | SECONDARY => Some("53/tcp, 53/udp"),
+            DNS_FAILOVER if !self.roles.iter().any(|it| it == SECONDARY) => Some("53/tcp, 53/udp"),
             "wireguard" => Some("51820/udp"),
             "tinc" => Some("655/tcp, 655/udp"),
             _ => None,

@@ -21,10 +21,11 @@ const STAYS_IN_DNS: &str = "keeps sending clients to a lost node";
 const STAYS_IN_USE: &str = "delays or prevents the failover between instances";
 
 /// Component, variable, the setting within it (empty: the variable itself), limit in seconds, harm.
-const LIMITS: [(&str, &str, &str, u32, &str); 7] = [
+const LIMITS: [(&str, &str, &str, u32, &str); 8] = [
     ("haproxy", "check_interval", "", 20, STAYS_IN_USE),
     ("haproxy", "standby_interval", "", 60, STAYS_IN_USE),
     ("consul-dns", "ttl", "", 300, STAYS_IN_DNS),
+    ("dns-failover", "ttl", "", 300, STAYS_IN_DNS),
     ("home-dns", "ttl", "", LONGEST_TTL.get(), STAYS_IN_DNS),
     (
         "gluster",

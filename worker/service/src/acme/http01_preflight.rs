@@ -2,7 +2,8 @@
 //! each, so that a broken address costs none of the authority's limits, and the error names the
 //! node. The addresses come from the definitions and from public DNS; an authority knows only the
 //! latter. A failure that proves nothing, or passes by itself, does not delay the order while
-//! another address of the name answers.
+//! another address of the name answers. A dead IPv4 address in public DNS does delay it, because
+//! Let's Encrypt tries only the first one.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -15,6 +16,7 @@ use uuid::Uuid;
 use windlass_model::acme::DesiredCertificate;
 use windlass_model::model::http_routing::RoutedAddress;
 use windlass_model::model::names::{CertName, DomainName, HostName};
+use windlass_model::reason::DeadAddress;
 
 use super::resolver::{self, DnsLookup, OTHERWISE, Resolver};
 use crate::http01_tokens::Http01Tokens;
@@ -45,6 +47,17 @@ pub struct Http01Preflight {
 /// An address, and whether the definitions name it.
 type Found = (RoutedAddress, bool);
 
+/// Which silent addresses an order ignores while another address of the name answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Urgency {
+    /// The addresses of dead nodes, unless public DNS lists them.
+    Fresh,
+    /// Every address that public DNS does not list.
+    HasWaited,
+    /// Every address: a validation that may fail is better than an expired certificate.
+    Expiring,
+}
+
 /// Why a probe failed.
 #[derive(Debug)]
 struct Missed {
@@ -72,14 +85,13 @@ impl Http01Preflight {
         Self { port, ..self }
     }
 
-    /// Checks every address of every name. The error lists each one that does not answer. An order
-    /// that `has_waited` ignores a silent address while another one answers.
+    /// Checks every address of every name. The error lists each one that does not answer.
     pub(super) async fn probe(
         &self,
         wanted: &DesiredCertificate,
         names: impl Iterator<Item = &CertName>,
         challenges: &Http01Tokens,
-        has_waited: bool,
+        urgency: Urgency,
     ) -> Result<(), String> {
         let token = format!("windlass-probe-{}", Uuid::new_v4().simple());
         let answer = Uuid::new_v4().to_string();
@@ -88,12 +100,23 @@ impl Http01Preflight {
         let hosts: Vec<HostName> = names.filter_map(CertName::host).collect();
         let all = hosts
             .iter()
-            .map(|host| self.host(wanted, host, (token, answer), has_waited));
+            .map(|host| self.host(wanted, host, (token, answer), urgency));
         let broken: BTreeSet<String> = join_all(all).await.into_iter().flatten().collect();
         if broken.is_empty() {
             return Ok(());
         }
         Err(broken.into_iter().collect::<Vec<_>>().join("; "))
+    }
+
+    /// Whether public DNS has dropped all of these addresses.
+    pub(crate) async fn have_left_dns(&self, dead: &[DeadAddress<'_>]) -> bool {
+        for DeadAddress { host, address } in dead {
+            let seen = self.resolver.addresses(host).await;
+            if !matches!(seen, DnsLookup::These(all) if !all.contains(address)) {
+                return false;
+            }
+        }
+        true
     }
 
     /// What is wrong with the addresses of one name.
@@ -102,9 +125,11 @@ impl Http01Preflight {
         wanted: &DesiredCertificate,
         host: &HostName,
         (token, answer): (&str, &str),
-        has_waited: bool,
+        urgency: Urgency,
     ) -> Vec<String> {
-        let ways = match self.addresses(wanted, host).await {
+        let has_waited = urgency != Urgency::Fresh;
+        let seen = Box::pin(self.look_up(wanted, host)).await;
+        let ways = match self.addresses(wanted, host, &seen).await {
             Ok(ways) => ways,
             Err(why) => return vec![why],
         };
@@ -126,16 +151,23 @@ impl Http01Preflight {
             let Some(Missed { what, why }) = missed else {
                 continue;
             };
+            let address = way.address;
+            let is_published = matches!(&seen, DnsLookup::These(all) if all.contains(&address));
             let is_excused = match what {
                 What::NoRoute => answers || unknown,
-                What::Silence if answers && *is_known => {
-                    has_waited || (over_ipv4 && way.address.is_ipv6()) || is_away(wanted, way).await
-                }
-                _ => false,
+                What::Wrong => false,
+                What::Silence if !answers || !*is_known => false,
+                What::Silence if over_ipv4 && address.is_ipv6() => true,
+                What::Silence if is_published => urgency == Urgency::Expiring,
+                What::Silence => has_waited || is_away(wanted, way).await,
             };
             if is_excused {
                 tracing::warn!(%host, address = who(way), why, "ignoring an address that does not answer, or has no route from here");
                 continue;
+            }
+            if what == What::Silence && is_published && answers {
+                let host = host.as_str();
+                broken.push(DeadAddress { host, address }.to_string());
             }
             broken.push(match is_known {
                 true => format!("{} does not answer for {host}: {why}", who(way)),
@@ -193,13 +225,23 @@ impl Http01Preflight {
         is_followed.then_some(next)
     }
 
+    /// The host's addresses in public DNS. Where the order depends on them, the resolver gets a
+    /// second try: it may have spent the first on a dead name server.
+    async fn look_up(&self, wanted: &DesiredCertificate, host: &HostName) -> DnsLookup<IpAddr> {
+        let seen = self.resolver.addresses(host.as_str()).await;
+        if matches!(seen, DnsLookup::Unknown(_)) && !wanted.ways.contains_key(host) {
+            return self.resolver.addresses(host.as_str()).await;
+        }
+        seen
+    }
+
     async fn addresses(
         &self,
         wanted: &DesiredCertificate,
         host: &HostName,
+        seen: &DnsLookup<IpAddr>,
     ) -> Result<Vec<Found>, String> {
-        let seen = self.resolver.addresses(host.as_str()).await;
-        let mut ways: Vec<Found> = match (wanted.ways.get(host), &seen) {
+        let mut ways: Vec<Found> = match (wanted.ways.get(host), seen) {
             (Some(ways), _) => ways.iter().map(|way| (way.clone(), true)).collect(),
             (None, DnsLookup::These(_)) => Vec::new(),
             (None, DnsLookup::Nothing) => {
@@ -211,7 +253,7 @@ impl Http01Preflight {
         };
         match seen {
             DnsLookup::These(addresses) => {
-                for address in addresses.into_iter().take(MOST) {
+                for address in addresses.iter().copied().take(MOST) {
                     if !ways.iter().any(|(way, _)| way.address == address) {
                         let way = RoutedAddress {
                             node: None,
@@ -227,7 +269,7 @@ impl Http01Preflight {
                 let through = wanted.through.get(host).into_iter().flatten();
                 self.resolver.are_ours(wanted, through).await?;
             }
-            DnsLookup::Unknown(why) => resolver::unknown(host.as_str(), &why),
+            DnsLookup::Unknown(why) => resolver::unknown(host.as_str(), why),
         }
         Ok(ways)
     }

@@ -21,7 +21,7 @@ use super::certificate_files::CertificateFiles;
 use super::credentials::AcmeCredentials;
 use super::dns01::Dns01Records;
 use super::error::OrderError;
-use super::http01_preflight::Http01Preflight;
+use super::http01_preflight::{Http01Preflight, Urgency};
 use super::key;
 use super::order_journal::{OpenOrder, OrderJournal};
 use super::renewal_request::RenewalRequest;
@@ -313,30 +313,38 @@ impl<A: PublishIssued> OrderRunner<A> {
         wanted: &DesiredCertificate,
         names: impl Iterator<Item = &CertName>,
     ) -> Result<(), OrderError> {
-        let has_waited = self.has_waited(wanted).await;
+        let urgency = self.urgency(wanted).await;
         let probed = self
             .http01_preflight
-            .probe(wanted, names, &self.http01_tokens, has_waited);
+            .probe(wanted, names, &self.http01_tokens, urgency);
         let probed = probed.await;
         probed.map_err(|why| OrderError::new(OrderFailure::PathBroken, why))
     }
 
     /// Whether the order has waited long enough for a silent address. An authority may choose that
     /// one, but the certificate in use must not expire meanwhile.
-    async fn has_waited(&self, wanted: &DesiredCertificate) -> bool {
+    async fn urgency(&self, wanted: &DesiredCertificate) -> Urgency {
         let Ok(known) = self.journal.history(wanted).await else {
-            return false;
+            return Urgency::Fresh;
         };
         let mut broken = known.failures.iter();
         let Some(first) = broken.find(|failed| failed.failure == OrderFailure::PathBroken) else {
-            return false;
+            return Urgency::Fresh;
         };
-        let left = known
-            .issued
-            .map(|issued| issued.lifetime.until.duration_since(first.at));
+        // An imported or restored certificate is in no order's history.
+        let leaf = self.files.leaf(&wanted.name).ok().flatten();
+        let lifetime = leaf.map(|leaf| leaf.lifetime);
+        let left = lifetime.map(|lifetime| lifetime.until.duration_since(first.at));
         let left = left.filter(|left| left.is_positive());
         let wait = left.map_or(SILENCE, |left| SILENCE.min(left / 4));
-        Timestamp::now().duration_since(first.at) >= wait
+        let now = Timestamp::now();
+        if now.duration_since(first.at) < wait {
+            Urgency::Fresh
+        } else if lifetime.is_some_and(|it| it.until.duration_since(now) < it.length() / 10) {
+            Urgency::Expiring
+        } else {
+            Urgency::HasWaited
+        }
     }
 }
 

@@ -22,6 +22,7 @@ use windlass_model::acme::{
 use windlass_model::ids::ClusterName;
 use windlass_model::model;
 use windlass_model::model::challenge::KEY_SECRET;
+use windlass_model::reason::DeadAddress;
 use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_model::snapshot::Snapshot;
 
@@ -35,6 +36,8 @@ use crate::certificates::{issued, rolled as rolled_commit};
 const LONGEST: SignedDuration = SignedDuration::from_hours(1);
 /// A delayed order is checked again after this: no roll reports that an operator replaced a secret.
 const PUT_OFF: SignedDuration = SignedDuration::from_mins(5);
+/// While an order waits for a dead address, DNS is queried this often.
+const DNS_INTERVAL: SignedDuration = SignedDuration::from_secs(20);
 /// New certificates wait this long for others, to be rolled together. They do not wait for a silent
 /// authority.
 const TOGETHER: Duration = Duration::from_secs(30);
@@ -249,6 +252,20 @@ impl<A: PublishIssued> Renewer<A> {
         known
             .failures
             .retain(|failed| !may_be_fixed(failed, wanted, challenge, round));
+        if let Some(last) = known.failures.last() {
+            let dead = DeadAddress::all_in(&last.why);
+            if last.failure == OrderFailure::PathBroken && !dead.is_empty() {
+                let now = Timestamp::now();
+                again = again.min(now + DNS_INTERVAL);
+                let preflight = &self.order_runner.http01_preflight;
+                // The pause keeps name servers that disagree from causing a busy loop.
+                if now >= last.at + DNS_INTERVAL && Box::pin(preflight.have_left_dns(&dead)).await {
+                    known
+                        .failures
+                        .retain(|it| it.failure != OrderFailure::PathBroken);
+                }
+            }
+        }
         Ok((known, again))
     }
 

@@ -342,3 +342,32 @@ async fn what_the_rolled_commit_does_not_want_any_more_is_forgotten_in_time() {
     renewer.round(None).await.unwrap();
     assert_eq!(cluster.world.count("acme_order").await, 2, "blog and shop");
 }
+
+#[tokio::test]
+async fn an_order_waits_while_a_dead_address_is_published_and_no_longer() {
+    let mut cluster = Cluster::new(&[("vps1", "127.0.0.1"), ("vps2", "127.0.0.2")]).await;
+    let pebble = &cluster.world.pebble;
+    for address in ["127.0.0.1", "127.0.0.3"] {
+        pebble.lead("blog.example.net", address).await;
+    }
+    let site = "hosts: [blog.example.net]\non: { role: edge }\nport: 8081\ntls: {}\n";
+    cluster.change("sites/blog.yaml", site).await;
+    let renewer = cluster.renewer();
+    let pebble = &cluster.world.pebble;
+    for seconds in [3600, 21] {
+        renewer.round(None).await.unwrap();
+        let next = renewer.round(None).await.unwrap();
+        assert!(next <= Timestamp::now() + DNS_INTERVAL);
+        assert_eq!(pebble.orders(), 1, "only the shop");
+        let age = format!("UPDATE acme_entry SET at = at - {seconds}000");
+        renewer
+            .store
+            .call(move |db| db.execute(&age, []))
+            .await
+            .unwrap();
+    }
+    pebble.forget("blog.example.net").await;
+    renewer.round(None).await.unwrap();
+    let leaf = renewer.order_runner.files.leaf(&"blog".parse().unwrap());
+    assert!(leaf.unwrap().unwrap().names.contains("blog.example.net"));
+}

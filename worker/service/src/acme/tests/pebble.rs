@@ -183,9 +183,18 @@ impl Pebble {
     }
 
     /// Sets another address for a name.
-    pub(super) async fn lead(&self, host: &str, address: &str) {
-        let url = format!("http://127.0.0.1:{}/add-a", self.dns_management);
-        let body = json!({"host": format!("{host}."), "addresses": [address]}).to_string();
+    pub(crate) async fn lead(&self, host: &str, address: &str) {
+        self.change_dns("add-a", host, &[address]).await;
+    }
+
+    /// Gives a name the default address again.
+    pub(crate) async fn forget(&self, host: &str) {
+        self.change_dns("clear-a", host, &[]).await;
+    }
+
+    async fn change_dns(&self, route: &str, host: &str, addresses: &[&str]) {
+        let url = format!("http://127.0.0.1:{}/{route}", self.dns_management);
+        let body = json!({"host": format!("{host}."), "addresses": addresses}).to_string();
         let client = reqwest::Client::builder().no_proxy().build().unwrap();
         assert!(
             client

@@ -1,0 +1,136 @@
+"""Decides which addresses a name server hands out, and writes them as records. No I/O."""
+
+from collections.abc import Mapping, Sequence, Set
+from dataclasses import dataclass
+from ipaddress import ip_address
+
+# So many probes in a row must contradict an address's state to change it.
+PROBES_TO_CHANGE = 3
+POLICY_ZONE = "policy.invalid"
+
+
+@dataclass(frozen=True)
+class Address:
+    node: str
+    public: str
+    probed: str
+
+    @property
+    def kind(self) -> str:
+        return "AAAA" if ":" in self.public else "A"
+
+
+@dataclass(frozen=True)
+class DatabaseSite:
+    name: str
+    hosts: list[str]
+    engine: str
+    proxy: str
+
+
+@dataclass(frozen=True)
+class RecordSet:
+    """A or AAAA records in one of the repository's zones. Only a site's host in an unsigned zone may follow the edges."""
+
+    name: str
+    addresses: list[str]
+    may_follow: bool
+
+
+@dataclass(frozen=True)
+class Names:
+    """The content of names.json, whose digest is `release`."""
+
+    release: str
+    domain: str
+    ttl: int
+    node: str
+    listen: str
+    servers: list[str]
+    edges: list[Address]
+    database_sites: list[DatabaseSite]
+    has_zones: bool
+    records: list[RecordSet]
+
+
+@dataclass(frozen=True)
+class Health:
+    is_up: bool
+    contradictions: int = 0
+
+
+def after_probe(before: Health | None, has_answered: bool) -> Health:
+    """An address's new state. The first probe counts at once, so that a restart does not publish a dead edge again."""
+    if before is None or before.is_up == has_answered or before.contradictions + 1 >= PROBES_TO_CHANGE:
+        return Health(has_answered)
+    return Health(before.is_up, before.contradictions + 1)
+
+
+def usable(names: Names, up: Set[Address]) -> list[Address]:
+    """The addresses to hand out. If no edge is up, that is all of them: a doubtful answer is better than none."""
+    alive = {address.node for address in up}
+    # If no other node answers over IPv6 (or IPv4), the fault may be this node's own.
+    proven = {address.kind for address in up if address.node != names.node}
+    unproven = {it for it in names.edges if it.node in alive and it.node != names.node and it.kind not in proven}
+    return [it for it in names.edges if it in up or it in unproven] or names.edges
+
+
+def unreachable_majority(names: Names, up: Set[Address]) -> list[Address]:
+    """The addresses of the unreachable edges if those are more than half; otherwise empty.
+
+    A minority cannot tell whether it is cut off or the others are dead. So it sends away only the visitors of stranded
+    sites, whose database does not answer here.
+    """
+    nodes = {address.node for address in names.edges}
+    absent = nodes - {address.node for address in up}
+    return [it for it in names.edges if it.node in absent] if 2 * len(absent) > len(nodes) else []
+
+
+def zones(names: Names, up: Set[Address], stranded: Sequence[DatabaseSite]) -> Mapping[str, list[str]]:
+    """The records of each zone, without SOA and NS."""
+    here = usable(names, up)
+    elsewhere = unreachable_majority(names, up) or here
+    # With a wildcard, a name server that has missed a roll answers for a new site too.
+    answers = {"*": here} | {site.name: elsewhere for site in stranded}
+    records = [f"{owner} {it.kind} {it.public}" for owner, addresses in answers.items() for it in addresses]
+    found = {names.domain: ['@ TXT "windlass"', f'_release TXT "{names.release}"', *records]}
+    if names.has_zones:
+        following = following_hosts(names)
+        is_stranded = any(following.intersection(site.hosts) for site in stranded)
+        found[POLICY_ZONE] = policy(names, following, elsewhere if is_stranded else here)
+    return found
+
+
+def following_hosts(names: Names) -> set[str]:
+    """The hosts that cannot be aliases, such as a bare domain, and have exactly the edges' addresses."""
+    addresses: dict[str, set[str]] = {}
+    for records in names.records:
+        if records.may_follow:
+            addresses.setdefault(records.name, set()).update(records.addresses)
+    edges = {it.public for it in names.edges}
+    return {name for name, own in addresses.items() if own == edges}
+
+
+def policy(names: Names, following: Set[str], answer: Sequence[Address]) -> list[str]:
+    """A response policy (RPZ) that replaces the following hosts' addresses in answers, and leaves their zones untouched.
+
+    A rule for a name would hide its MX and TXT records too. So the rules match the edges' addresses, and exempt other names.
+    """
+    if not following:
+        return []
+    edges = {it.public for it in names.edges}
+    exempt = {it.name for it in names.records if edges.intersection(it.addresses)} - set(following)
+    lines = [f"{name} CNAME rpz-passthru." for name in [f"*.{names.domain}", *sorted(exempt)]]
+    return lines + [f"{trigger(edge)} {it.kind} {it.public}" for edge in sorted(edges) for it in answer]
+
+
+def trigger(text: str) -> str:
+    """The owner name of a policy rule that matches this address in an answer."""
+    address = ip_address(text)
+    parts = str(address).replace("::", ":zz:").strip(":").replace(":", ".").split(".")
+    return ".".join([str(address.max_prefixlen), *reversed(parts), "rpz-ip"])
+
+
+def zone_file(names: Names, serial: int, records: Sequence[str]) -> str:
+    soa = f"@ SOA {names.servers[0]}. hostmaster.{names.domain.partition('.')[2]}. {serial} 3600 600 86400 {names.ttl}"
+    return "\n".join([f"$TTL {names.ttl}", soa, *(f"@ 3600 NS {server}." for server in names.servers), *records, ""])

@@ -1,0 +1,123 @@
+//! The edits and the advice, for the starter's definitions.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use windlass_adapters::secrets::Directories;
+use windlass_report::report::terminal::Layout;
+
+use super::*;
+use crate::checkout::CheckoutPaths;
+use crate::checkout_files::FILES;
+use crate::console::Console;
+
+const ZONE: &str = "zones/example.org.yaml";
+
+struct Mute;
+
+impl Console for Mute {
+    fn layout(&self) -> Layout {
+        Layout::default()
+    }
+    fn layout_of_errors(&self) -> Layout {
+        Layout::default()
+    }
+    fn text(&self, _: &str) {}
+    fn note(&self, _: &str) {}
+    fn error(&self, _: &str) {}
+    fn step(&self, _: &str, _: &Text) {}
+    fn wait_for(&self, _: &str) {}
+    fn settle(&self) {}
+    fn confirm(&self, _: &str) -> bool {
+        false
+    }
+    fn ask(&self, _: &str) -> Option<String> {
+        None
+    }
+    fn is_interactive(&self) -> bool {
+        false
+    }
+}
+
+fn starter(dir: &Path) -> (Checkout, RepoChange) {
+    let paths = CheckoutPaths {
+        repo: dir.to_owned(),
+        identity: None,
+        age_identities: Vec::new(),
+        directories: Directories::default(),
+        ca_file: None,
+        state: None,
+        worker_state: None,
+    };
+    let session = Checkout::new(paths, Arc::new(Mute));
+    let mut change = RepoChange::create(&session, dir);
+    let nodes = FILES.starter.get_dir("nodes").unwrap().files();
+    for file in nodes.chain([CLUSTER, ZONE].map(|it| FILES.starter.get_file(it).unwrap())) {
+        change.put(file.path().to_str().unwrap(), file.contents());
+    }
+    let site =
+        "hosts: [example.org, www.example.org, example.co.uk]\non: { role: web }\nport: 8081\n";
+    change.put("sites/www.yaml", site);
+    (session, change)
+}
+
+fn advised(session: &Checkout, change: &RepoChange) -> String {
+    let text = advice(session, &change.model().unwrap());
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_provider_needs_one_commit_and_keeps_bare_domains() {
+    let dir = tempfile::tempdir().unwrap();
+    let (session, mut change) = starter(dir.path());
+    change.delete(ZONE);
+    enable(&session, &FILES, &mut change).unwrap();
+    let first = change.snapshot().entries.clone();
+    enable(&session, &FILES, &mut change).unwrap();
+    assert!(first == change.snapshot().entries);
+    let text = advised(&session, &change);
+    for expected in [
+        "add failover.example.org NS ns-vps3.example.org add ns-vps1.example.org A 192.0.2.11",
+        "delete www.example.org A 192.0.2.11",
+        "add www.example.org CNAME www.failover.example.org Verify",
+        "No DNS failover for example.co.uk and example.org:",
+    ] {
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn an_own_zone_gets_aliases_later_and_its_apex_fails_over_unless_signed() {
+    let dir = tempfile::tempdir().unwrap();
+    let (session, mut change) = starter(dir.path());
+    enable(&session, &FILES, &mut change).unwrap();
+    assert!(change.model().unwrap().cluster.edge.aliases.is_none());
+    publish(&mut change).unwrap();
+    let text = advised(&session, &change);
+    assert!(!text.contains("example.org"), "{text}");
+    change.put(
+        ZONE,
+        change.text(ZONE).unwrap() + "vars: { dnssec: { keys: [one] } }\n",
+    );
+    let text = advised(&session, &change);
+    assert!(
+        text.contains("for example.org: in a zone with DNSSEC"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_cluster_with_consul_dns_is_left_alone() {
+    let dir = tempfile::tempdir().unwrap();
+    let (session, mut change) = starter(dir.path());
+    change
+        .edit("nodes/vps1.yaml", |text| {
+            yaml_edit::append(text, &["roles"], "consul-dns")
+        })
+        .unwrap();
+    let before = change.snapshot().entries.clone();
+    enable(&session, &FILES, &mut change).unwrap();
+    publish(&mut change).unwrap();
+    assert!(before == change.snapshot().entries);
+    assert_eq!(advised(&session, &change), "");
+}

@@ -1,0 +1,4 @@
+//! `windlass failover enable`.
+
+#[allow(dead_code)]
+mod dns;
