@@ -142,6 +142,11 @@ class Losses(unittest.TestCase):
                 losses = [Loss(snapshot(time), snapshot(time + 1), reason) for time, reason in expected.items()]
                 self.assertEqual(find_losses(measurements), losses)
 
+    def test_a_volume_that_moves_to_shared_storage_is_lost_only_if_it_shrinks(self) -> None:
+        before, after = Measurement(snapshot(1, "volume/a"), 5, "machine 17"), snapshot(2, "volume/a")
+        for size, origin, count in ((5, "gluster", 0), (0, "gluster", 1), (5, "machine 18", 1)):
+            self.assertEqual(len(find_losses([before, Measurement(after, size, origin)])), count)
+
     def test_after_a_loss_the_operator_must_choose(self) -> None:
         before, after, other = snapshot(1), snapshot(2), snapshot(3, "galera/vps2")
         loss = Loss(before, after, StartedAnew())

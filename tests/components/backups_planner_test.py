@@ -4,16 +4,17 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 from backups_choice_test import START, snapshot
 from windlass_backups import datasets, volumes
 from windlass_backups.files import stream
 from windlass_backups.restore import planner, rebuild, recovery, survivors
 from windlass_backups.restore.choice import History, Point
+from windlass_backups.restore.plan import Step
 from windlass_backups.restore.planner import Search
 from windlass_backups.restore.targets import Keyword, Target
-from windlass_lib.errors import Failure
+from windlass_lib.errors import Failure, NotHere
 
 OLD, NEW = Target("volume/shop_old"), Target("volume/shop_new")
 TIMES = {OLD.name: 10, NEW.name: 50, "shop": 50}
@@ -59,7 +60,25 @@ class Planning(unittest.TestCase):
 
     def test_a_time_before_the_off_site_copy_is_refused(self):
         with patch.object(rebuild, "FETCHED", Path(__file__)), self.assertRaisesRegex(Failure, "only later backups"):
-            rebuild._restoring(["shop"], [OLD, NEW], Search(START + 20), set())
+            rebuild._restoring(["shop"], [OLD, NEW], Search(START + 20), set(), [])
+
+    def test_a_stack_on_a_replaced_node_is_admitted_only_with_a_backup(self):
+        def steps(seconds):
+            groups = rebuild._restoring(["shop"], [OLD], Search(START + seconds), set(), ["a"])
+            return [Step.parse(step["value"]).verb for group in groups for step in group.get("prepare", []) + group["run"]]
+
+        self.assertEqual(
+            steps(20), ["receive", "stage", "pause", "swap", "admit", "record", "resume", "await", "announce", "discard"]
+        )
+        self.assertEqual(steps(5), [])
+
+    def test_a_store_without_the_time_defers_unless_it_is_the_last(self):
+        series = Mock(snapshots=lambda: [snapshot(10, OLD.name)])
+        self.enterContext(patch.object(planner.store, "all_series", lambda: [series]))
+        planner.defer_to_better_store(START + 5)
+        with patch.dict("os.environ", WINDLASS_HAS_NEXT="yes"):
+            planner.defer_to_better_store(START + 10)
+            self.assertRaises(NotHere, planner.defer_to_better_store, START + 5)
 
 
 class Survivors(unittest.TestCase):

@@ -120,6 +120,17 @@ class Cluster(unittest.TestCase):
         self.assertIn("the last is damaged", self.pull())
         self.assertEqual(self.orders_at("", self.a), "1 2")
 
+    def test_two_stores_leave_an_idle_cluster_idle(self) -> None:
+        second = Store(self.store.root.with_name("second"))
+        second.ok("./program pull")
+        self.a.sql("ALTER SYSTEM SET autovacuum = off; SELECT pg_reload_conf(); INSERT INTO orders VALUES (2)")
+        self.pull()
+        logs, idle = sorted(self.a.folder.glob("archive/*/archive/**/*.zst")), next_second()
+        second.ok("./program pull")
+        self.pull()
+        self.assertEqual(sorted(self.a.folder.glob("archive/*/archive/**/*.zst")), logs)
+        self.assertEqual(self.a.sql(ORDERS, second.stage(self.a, "shop", idle)), "1 2")
+
     def test_the_store_keeps_what_a_member_loses(self) -> None:
         self.a.sql("ALTER SYSTEM SET autovacuum = off; SELECT pg_reload_conf(); INSERT INTO orders VALUES (2)")
         self.pull()

@@ -45,4 +45,4 @@ link("set", "br-lab", "address", "02:77:6c:00:00:01")
 # Without `arp off` it would answer for the lab's own address, ahead of the delay.
 link("add", f"br-{machine}", "arp", "off", "up", "type", "bridge")
 link("set", interface, "master", f"br-{machine}")
-forward(tap(f"n-{machine}", "br-lab"), tap(f"f-{machine}", f"br-{machine}"), int(milliseconds) / 1000)
+forward(tap(f"n-{machine}", "br-lab"), tap(f"f-{machine}", f"br-{machine}"), float(milliseconds) / 1000)

@@ -107,6 +107,7 @@ tasks:
     description: Accept that a data set has shrunk or was started anew.
     args: { name: { type: text, example: "galera/*", required: true } }
     confirm: The last snapshot before the change stays for 90 days. Earlier ones will expire as usual.
+    on_each: true
     run: windlass-backups accept "$name"
 
 remove:

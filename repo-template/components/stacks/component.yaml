@@ -209,7 +209,9 @@ apply:
     timeout: 7d
   - label: replace containers
     when: *deployed
-    run: windlass-stacks switch
+    run: |
+      windlass-stacks switch
+      [ -z "${WINDLASS_STEP-}" ] || { sh timers.sh; windlass-stacks require-started; }
     finding: *finding
     timeout: 7d
   - label: schedule jobs

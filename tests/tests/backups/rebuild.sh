@@ -207,9 +207,22 @@ rebuild_the_site() {
     git clone -q . ../fresh
     cd ../fresh
     export WINDLASS_STATE=$PWD/../fresh-state
-    windlass rebuild --accept-host-key --yes -- --acme-resolver "$vps1:53"
+    # An application that no longer builds keeps neither the data nor the certificate from the shop.
+    mkdir stacks/blog
+    echo 'services: { web: { build: . } }' >stacks/blog/compose.yaml
+    printf '%s\n' "FROM $(registry)/shop:1" 'RUN ["/usr/bin/python3", "-c", "raise SystemExit(1)"]' \
+        'CMD ["/usr/bin/python3", "-c", "import time; time.sleep(9999)"]' >stacks/blog/Dockerfile
+    commit 'Add the blog'
+    fails windlass rebuild --accept-host-key --yes -- --acme-resolver "$vps1:53"
+    says 'failed to build on vps1' 'The rebuild is unfinished'
+    eventually visit vps1 /
+    order vps1 b
+    sed -i /^RUN/d stacks/blog/Dockerfile
+    commit 'Repair the blog'
+    windlass rebuild --yes -- --acme-resolver "$vps1:53"
+    on vps1 'windlass-stacks status blog'
     same "$(visit vps1 /)" '1 on vps1'
-    has_orders vps1 a
+    has_orders vps1 'a b'
     on homelab 'windlass-backups losses'
     fails windlass rebuild --yes
     says 'nothing to rebuild'

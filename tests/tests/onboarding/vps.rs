@@ -36,20 +36,26 @@ pub(super) fn rent_nearby(owner: &Owner, node: &Node, packages: &str) -> Result<
 
 pub(super) fn rent(owner: &Owner, node: &Node, packages: &str) -> Result<SlowLink> {
     rent_nearby(owner, node, packages)?;
-    let mut delay = owner.lab.run_in_net("setpriv");
-    delay
-        .args(["--pdeathsig", "KILL"])
-        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/lab/delay.py"))
-        .arg(format!("vb-w{}-{}", owner.lab.number(), node.name()))
-        .arg(DELAY.as_millis().to_string());
-    let link = SlowLink(delay.stdin(Stdio::null()).spawn()?);
-    wait_until(Duration::from_secs(60), || {
-        let began = Instant::now();
-        TcpStream::connect_timeout(&(node.ip(), 22).into(), Duration::from_secs(2)).is_ok()
-            && began.elapsed() >= 2 * DELAY
-    })
-    .context("the link has no delay")?;
-    Ok(link)
+    SlowLink::start(owner, node, DELAY)
+}
+
+impl SlowLink {
+    pub(super) fn start(owner: &Owner, node: &Node, each_way: Duration) -> Result<Self> {
+        let mut delay = owner.lab.run_in_net("setpriv");
+        delay
+            .args(["--pdeathsig", "KILL"])
+            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/lab/delay.py"))
+            .arg(format!("vb-w{}-{}", owner.lab.number(), node.name()))
+            .arg((each_way.as_secs_f64() * 1000.0).to_string());
+        let link = Self(delay.stdin(Stdio::null()).spawn()?);
+        wait_until(Duration::from_secs(60), || {
+            let began = Instant::now();
+            TcpStream::connect_timeout(&(node.ip(), 22).into(), Duration::from_secs(2)).is_ok()
+                && began.elapsed() >= 2 * each_way
+        })
+        .context("the link has no delay")?;
+        Ok(link)
+    }
 }
 
 impl Drop for SlowLink {

@@ -67,6 +67,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         | ProgramCommand::App(_)
         | ProgramCommand::Backup(_)
         | ProgramCommand::Node(_)
+        | ProgramCommand::Failover(_)
         | ProgramCommand::Rebuild(_)
         | ProgramCommand::Run(_)
         | ProgramCommand::Secret(_)

@@ -11,6 +11,7 @@ pub mod args;
 mod backup;
 mod candidate;
 pub mod cert;
+mod chained;
 mod check;
 pub mod compat;
 mod component;
@@ -25,6 +26,7 @@ mod drill;
 mod event;
 mod event_list;
 mod explain;
+mod failover;
 mod forge;
 mod formats;
 mod history;
@@ -165,10 +167,11 @@ fn run_here(
         ProgramCommand::Init(args) => operations::init::run(session, files, &(*args).into()),
         ProgramCommand::App(command) => return app::run(global, session, files, command),
         ProgramCommand::Backup(command) => return backup::run(session, files, command),
-        ProgramCommand::Node(command) => node::run(session, command),
+        ProgramCommand::Node(command) => node::run(global, session, files, command),
+        ProgramCommand::Failover(command) => failover::run(global, session, files, command),
         ProgramCommand::Drill(args) => drill::run(session, &args),
         ProgramCommand::Import(args) => import::run(session, &args),
-        ProgramCommand::Rebuild(args) => rebuild::run(session, files, args),
+        ProgramCommand::Rebuild(args) => rebuild::run(global, session, files, args, None),
         ProgramCommand::Resync(args) => recovery::resync(session, &args),
         ProgramCommand::Component(command) => component::run(session, files, &command),
         ProgramCommand::Run(args) => return task::run(session, global, args),
@@ -182,12 +185,7 @@ fn run_here(
         ProgramCommand::Explain { code } => explain::run(output, code.as_deref()),
         ProgramCommand::HelpTopic { topic } => Ok(manual::topic(output, files, &topic)),
         ProgramCommand::Man { out } => manual::man(output, &out),
-        ProgramCommand::Completions { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(shell, &mut command_line(), "windlass", &mut script);
-            output.text(&String::from_utf8_lossy(&script));
-            Ok(Exit::Done)
-        }
+        ProgramCommand::Completions { shell } => Ok(manual::completions(output, shell)),
         ProgramCommand::Worker { config, command } => match command {
             Some(command) => return remote_worker::run(session, files, command),
             None => worker::worker(&config.config),

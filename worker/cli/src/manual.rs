@@ -43,7 +43,8 @@ pub(super) fn with_topic(mut words: Vec<OsString>) -> Vec<OsString> {
         .skip_while(|word| !is_command(word));
     if let (Some(command), Some(next)) = (from_command.next(), from_command.next())
         && *command == "help"
-        && is_topic(next)
+        // This page is older than the command of its name.
+        && (is_topic(next) || *next == "failover" && from_command.all(|word| *word != "enable"))
     {
         *command = TOPIC_COMMAND.into();
     }
@@ -73,6 +74,13 @@ pub(super) fn man(output: &Output, out: &Path) -> anyhow::Result<Exit> {
         .with_context(|| format!("cannot write into {}", out.display()))?;
     output.note(&format!("man pages written to {}", out.display()));
     Ok(Exit::Done)
+}
+
+pub(super) fn completions(output: &Output, shell: clap_complete::Shell) -> Exit {
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut command_line(), "windlass", &mut script);
+    output.text(&String::from_utf8_lossy(&script));
+    Exit::Done
 }
 
 fn pages(files: &BuiltInFiles) -> impl Iterator<Item = &File<'_>> {

@@ -6,11 +6,13 @@ use clap::{Args, Subcommand};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_operations::node::{NodeAddition, NodeRemoval, add, remove};
+use windlass_operations::rebuild::NodeReplacement;
 use windlass_operations::setup::login::Destination;
 
-use super::Exit;
-use super::options::TrustArgs;
+use super::options::{Global, TrustArgs};
+use super::rebuild::{self, RebuildArgs};
 use super::session::Session;
+use super::{BuiltInFiles, Exit};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum NodeCommand {
@@ -23,6 +25,21 @@ pub(crate) enum NodeCommand {
     ///
     /// Roll each step out, then run the command again.
     Remove(NodeRemoveArgs),
+    /// Sets up an empty machine in place of a lost node, and restores the data that was only there.
+    ///
+    /// It shows its plan and asks first. After an interruption or a failure, the same command continues.
+    Replace(NodeReplaceArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NodeReplaceArgs {
+    /// The node's name.
+    name: NodeName,
+    /// The new machine's IPv4 or IPv6 address, if that has changed; may be given twice.
+    #[arg(long = "public-address", value_name = "ADDRESS")]
+    addresses: Vec<IpAddr>,
+    #[command(flatten)]
+    rebuild: RebuildArgs,
 }
 
 #[derive(Debug, Args)]
@@ -84,10 +101,22 @@ impl From<NodeRemoveArgs> for NodeRemoval {
     }
 }
 
-pub(super) fn run(session: &Session<'_>, command: NodeCommand) -> anyhow::Result<Exit> {
+pub(super) fn run(
+    global: &Global,
+    session: &Session<'_>,
+    files: &BuiltInFiles,
+    command: NodeCommand,
+) -> anyhow::Result<Exit> {
     match command {
         NodeCommand::Add(args) => add::run(session, &args.into())?,
         NodeCommand::Remove(args) => remove::run(session, &args.into())?,
+        NodeCommand::Replace(args) => {
+            let only = NodeReplacement {
+                name: args.name,
+                addresses: args.addresses,
+            };
+            return rebuild::run(global, session, files, args.rebuild, Some(only));
+        }
     }
     Ok(Exit::Done)
 }

@@ -20,7 +20,8 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         &[
             ("init", "Create a cluster repository"),
             ("worker", "Install or run the service that deploys pushes"),
-            ("node", "Add or remove a machine"),
+            ("node", "Add, replace or remove a machine"),
+            ("failover", "Prepare three nodes for the loss of one"),
             ("component", "List, add and update components"),
             ("doctor", "Check this computer, the nodes or DNS"),
             (

@@ -13,6 +13,7 @@ use super::cert::CertCommand;
 use super::component::ComponentCommand;
 use super::doctor_dns::DnsCheckArgs;
 use super::drill::DrillArgs;
+use super::failover::FailoverCommand;
 use super::forge::ForgeCommand;
 use super::import::ImportArgs;
 use super::init::InitArgs;
@@ -257,9 +258,12 @@ pub(super) enum ProgramCommand {
     /// Sets up, takes, verifies and restores backups; see `windlass help backups`.
     #[command(subcommand, display_order = 0)]
     Backup(BackupCommand),
-    /// Adds a machine to the cluster, or removes one; see `windlass help machines`.
+    /// Adds, replaces or removes a machine; see `windlass help machines`.
     #[command(subcommand, display_order = 0)]
     Node(NodeCommand),
+    /// Lets the cluster survive the loss of any one node; see `windlass help failover`.
+    #[command(subcommand, display_order = 0)]
+    Failover(FailoverCommand),
     /// Turns zone files or an haproxy.cfg into definitions, and lists what it leaves out; see `windlass help import.md`.
     #[command(display_order = 1)]
     Import(ImportArgs),
@@ -278,7 +282,7 @@ pub(super) enum ProgramCommand {
     /// The task's text is that of the release which the node has confirmed. The exit code is the task's.
     #[command(display_order = 9)]
     Run(RunArgs),
-    /// Isolates a node for a limited time, and reports what failed; see `windlass help failover`.
+    /// Isolates a node for a limited time, and reports what failed; see `windlass help drills`.
     ///
     /// It asks first, and is refused unless the cluster is healthy and keeps its quorum. A timer on the node ends the isolation.
     #[command(display_order = 9)]

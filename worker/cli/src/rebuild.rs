@@ -1,13 +1,13 @@
-//! `windlass rebuild`: its arguments, and the roll that it repeats.
+//! `windlass rebuild` and `node replace`: their arguments, and the roll that they repeat.
 
-use clap::{Args, Parser};
+use clap::Args;
 use futures_util::FutureExt as _;
-use windlass_operations::rebuild::{self, RebuildOptions};
+use windlass_operations::rebuild::{self, NodeReplacement, RebuildOptions};
 
 use super::args::RollArgs;
 use super::candidate::HEAD;
-use super::options::TrustArgs;
-use super::remote_worker::args::InstallArgs;
+use super::chained::{ChainedRolls, WorkerArgs};
+use super::options::{Global, TrustArgs};
 use super::session::Session;
 use super::{BuiltInFiles, Exit, roll};
 
@@ -21,30 +21,20 @@ pub(super) struct RebuildArgs {
     /// Do not ask after showing the plan. New host keys still need your confirmation.
     #[arg(short, long)]
     yes: bool,
-    /// Options for `windlass worker install`, such as --repository.
-    #[arg(last = true, value_name = "OPTION")]
-    worker: Vec<String>,
-}
-
-#[derive(Parser)]
-#[command(
-    name = "windlass rebuild --",
-    no_binary_name = true,
-    args_override_self = true
-)]
-struct WorkerOptions {
     #[command(flatten)]
-    install: InstallArgs,
+    worker: WorkerArgs,
 }
 
 pub(super) fn run(
+    global: &Global,
     session: &Session<'_>,
     files: &BuiltInFiles,
     args: RebuildArgs,
+    only: Option<NodeReplacement>,
 ) -> anyhow::Result<Exit> {
-    let words = args.worker.iter().map(String::as_str).chain(["--yes"]);
     let options = RebuildOptions {
-        install: WorkerOptions::try_parse_from(words)?.install.into(),
+        install: args.worker.options()?,
+        only,
         until: args.until,
         trust: args.trust.into(),
         yes: args.yes,
@@ -57,5 +47,11 @@ pub(super) fn run(
         retry: true,
     };
     let roll_head = move || roll::roll(session, what, false, true).boxed_local();
-    rebuild::run(session, files, &options, &roll_head)
+    rebuild::run(
+        session,
+        files,
+        &options,
+        &roll_head,
+        &ChainedRolls { global, session },
+    )
 }

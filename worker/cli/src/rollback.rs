@@ -9,10 +9,11 @@ use jiff::Timestamp;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::Fence;
 use windlass_adapters::store::latest_roll::ROLLBACK;
-use windlass_engine::observed::Attempt;
+use windlass_engine::observed::{Attempt, Observed};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::taken_back;
+use windlass_engine::plan::{TakingBack, taken_back_by_majority};
 use windlass_model::fence::next_generation;
+use windlass_model::finding::Findings;
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
 use windlass_operations::console::Console as _;
@@ -56,7 +57,7 @@ pub(super) async fn run(
         observed: &observed,
         latest: latest.as_ref(),
     };
-    let taking = taken_back(&observed, &order, &wanted);
+    let taking = choose_turns(session, &observed, &order, &wanted);
     let taken = match &taking {
         Ok(taking) => seen.taken(session, &nodes, taking).await,
         Err(_) => seen.refused(session, &order, &wanted),
@@ -88,6 +89,25 @@ pub(super) async fn run(
         history::store_report(session, &store, of, outcome.clone()).await;
     }
     show(session, &taken, &outcome)
+}
+
+fn choose_turns(
+    session: &Session<'_>,
+    observed: &Observed,
+    order: &[NodeName],
+    wanted: &BTreeSet<NodeName>,
+) -> Result<TakingBack, Findings> {
+    let head = session.snapshot(Some("HEAD")).map(|it| it.commit.clone());
+    let taking = taken_back_by_majority(observed, order, wanted, &head.unwrap_or_default())?;
+    for node in order
+        .iter()
+        .filter(|node| wanted.is_empty() && observed.state(node).is_none())
+    {
+        session.output.error(&format!(
+            "warning: {node} is unreachable and keeps its release, so revert the commit too"
+        ));
+    }
+    Ok(taking)
 }
 
 fn subject(cluster: ClusterName, started: Timestamp, taken: &TakenCommit) -> ReportSubject {

@@ -55,7 +55,12 @@ pub(super) fn run(session: &Session<'_>, global: &Global, args: RunArgs) -> Resu
     task::run(session, &options, Some(&retry))
 }
 
-fn retry(session: &Session<'_>, global: &Global, cluster: &str, yes: bool) -> Result<ExitCode> {
+pub(super) fn retry(
+    session: &Session<'_>,
+    global: &Global,
+    cluster: &str,
+    yes: bool,
+) -> Result<ExitCode> {
     let given = std::env::var_os("WINDLASS_CONFIG").map(PathBuf::from);
     if let Some(config) = given.or_else(|| worker_checkout::config_path(global)) {
         worker::retry(session.output, &config, Some(cluster))?;

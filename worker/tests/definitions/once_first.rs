@@ -196,6 +196,46 @@ fn a_new_site_is_judged_after_the_deferred_step_of_its_own_node() {
     assert_eq!(Vec::from_iter(counting), [("vps1", true)]);
 }
 
+#[test]
+fn a_replaced_edge_is_not_judged_by_a_site_that_waits_for_it() {
+    let site = SITE.1.replace("vps1, vps2, vps3", "vps1");
+    let target = shop(1).with(&[RING, (SITE.0, &site)]);
+    let mut held = Held::of(&target);
+    if let Some(NodeObservation::State(state)) = held.observed.nodes.get_mut("vps1") {
+        state.current = None;
+    }
+    let plan = held.plan(&target);
+    let probes = |host| {
+        plan.turns["vps1"]
+            .gates
+            .iter()
+            .any(|gate| gate.label.contains(host))
+    };
+    assert!(!probes("//shop.example.org") && probes("//example.org"));
+}
+
+#[test]
+fn a_majority_rolls_back_only_the_newest_commit() {
+    let mut observed = Held::of(&shop(1)).observed;
+    for seen in observed.nodes.values_mut() {
+        if let NodeObservation::State(state) = seen {
+            let release = state.current.as_mut().unwrap();
+            release.commit = "new".to_owned();
+            let attempt = serde_json::json!({ "token": "t", "fence": 1, "target": release.digest, "phase": "confirmed", "reason": "" });
+            state.attempt = serde_json::from_value(attempt).unwrap();
+        }
+    }
+    let order = NODES.map(|name| name.parse::<NodeName>().unwrap());
+    for (lost, latest, expected) in [(0, "new", Some(2)), (0, "newer", None), (1, "new", None)] {
+        observed.nodes.insert(
+            order[lost].clone(),
+            NodeObservation::Unreachable(String::new()),
+        );
+        let taking = plan::taken_back_by_majority(&observed, &order, &[].into(), latest);
+        assert_eq!(taking.ok().map(|it| it.turns.len()), expected);
+    }
+}
+
 /// The labels of the gates that judge vps1's deferred step with this mark, and the mark it writes.
 fn judge(repository: &Repository, mark: &str) -> (Vec<String>, String) {
     let (held, machines) = (Held::of(repository), machines(repository));

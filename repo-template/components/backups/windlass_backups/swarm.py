@@ -49,6 +49,13 @@ def resume(is_affected: Callable[[User], bool]) -> None:
         _stacks("resume", *ids)
 
 
+def admit(stack: str, servers: list[str]) -> None:
+    """Lets a paused stack use the volumes of a new machine, and starts the servers that dumps are loaded into."""
+    _stacks("moved", stack)
+    for server in servers:
+        _stacks("restart", stack, server)
+
+
 def await_stack(stack: str) -> None:
     _stacks("await-stack", stack)
 

@@ -17,16 +17,21 @@ from .database import move as database_move
 from .definitions import load, load_all
 from .errors import RetryLater, StepError
 from .handover import addresses, drain, instances
-from .keep import keep
+from .keep import keep, sharing
 from .move import move
-from .roll import deploy, manual, pauses
+from .roll import deploy, manual, new_machine, pauses
 from .status import crashes, queries, status
 from .status.socket import serve as serve_status
 from .storage import consent
 from .swarm import jobs
 from .swarm.spec import STACK
 
-STEPS = {"prepare": deploy.prepare, "switch": deploy.switch, "prune": deploy.prune}
+STEPS = {
+    "prepare": deploy.prepare,
+    "switch": deploy.switch,
+    "prune": deploy.prune,
+    "require-started": new_machine.require_started,
+}
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -34,6 +39,7 @@ def _parser() -> argparse.ArgumentParser:
     verbs = parser.add_subparsers(dest="verb", required=True)
     for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step", "await-edges"):
         verbs.add_parser(verb)
+    verbs.add_parser("volumes")
     for verb in ("pause", "resume"):
         verbs.add_parser(verb).add_argument("ids", nargs="+", help="of Swarm services")
     of_service = ("logs", "exec", "restart", "stop", "job")
@@ -115,6 +121,8 @@ def _run(arguments: argparse.Namespace) -> int:
             addresses.follow()
         case "serve-images":
             serve_images()
+        case "volumes":
+            sharing.show(load_all())
         case "check":
             load_all()
         case "drain":

@@ -16,7 +16,7 @@ from .errors import StepError
 from .rendered import Compose, Kind, Login, Mount, Node, Recipe, Secrets, Server, Site, StackFile, parse
 
 FOLDER = Path("/etc/windlass/stacks")
-# Exists until `windlass rebuild` has finished.
+# Exists until `windlass rebuild` or `node replace` has finished.
 REBUILDING = Path("/var/lib/windlass-rebuild")
 # In rendered texts `$$` is a dollar sign and `${name}` a secret.
 REFERENCE = re.compile(r"\$\$|\$\{([^}]+)\}")

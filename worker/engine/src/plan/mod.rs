@@ -69,7 +69,7 @@ pub use port_probe::PortProbe;
 pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
-pub use rollback::{TakingBack, taken_back};
+pub use rollback::{TakingBack, taken_back, taken_back_by_majority};
 pub(crate) use soaks::PostponedSoaks;
 pub use value::{
     ChangeKind, FileChange, KnownGates, KnownGatesExt, Plan, PlanValueExt, Skipped, Timing, Turn,

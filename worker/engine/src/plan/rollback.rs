@@ -59,6 +59,34 @@ pub fn taken_back(
     }
 }
 
+/// Like [`taken_back`], but a minority of unreachable nodes is left out if the others' turns brought
+/// `latest`, the newest commit. No later roll can then be hidden on the unreachable ones.
+pub fn taken_back_by_majority(
+    observed: &Observed,
+    order: &[NodeName],
+    wanted: &BTreeSet<NodeName>,
+    latest: &str,
+) -> Result<TakingBack, Findings> {
+    taken_back(observed, order, wanted).or_else(|findings| {
+        let mut up = order.to_vec();
+        up.retain(|node| {
+            !matches!(
+                observed.nodes.get(node),
+                Some(NodeObservation::Unreachable(_))
+            )
+        });
+        let has_latest = |(node, _): &(NodeName, Attempt)| {
+            let current = observed.state(node).and_then(|it| it.current.as_ref());
+            current.is_some_and(|release| release.commit == latest)
+        };
+        let is_majority = wanted.is_empty() && 2 * up.len() > order.len();
+        let taking = taken_back(observed, &up, wanted).ok();
+        taking
+            .filter(|it| is_majority && it.turns.iter().any(has_latest))
+            .ok_or(findings)
+    })
+}
+
 /// The latest attempt that changed something; one that was only staged did not.
 fn attempt<'o>(observed: &'o Observed, node: &NodeName) -> Option<&'o Attempt> {
     let NodeObservation::State(state) = observed.nodes.get(node)? else {

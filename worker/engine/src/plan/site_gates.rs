@@ -260,7 +260,13 @@ impl<'a> SiteGates<'a> {
         let Some(first) = self.first_instance(plan, site, edge) else {
             // A site that has never run must not fail the roll that brings its certificate.
             let never_ran = site.nodes.iter().all(|node| self.is_pending(site, node));
-            return site.was_probed && (!never_ran || self.had_gate(edge, gate));
+            // An empty machine has no gate that could be excused for failing before the roll.
+            let is_empty = self
+                .input
+                .observed
+                .state(edge)
+                .is_some_and(|it| it.current.is_none());
+            return site.was_probed && !is_empty && (!never_ran || self.had_gate(edge, gate));
         };
         if first != edge || !plan.turns.contains_key(edge) {
             gate.needs.push(first.clone());

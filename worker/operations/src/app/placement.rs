@@ -21,7 +21,7 @@ const CLUSTER: &str = "cluster.yaml";
 const MESH: &str = "mesh";
 
 /// A stack's normal form, or null.
-pub(super) fn stack<'m>(model: &'m Model, name: &str) -> &'m Value {
+pub(crate) fn stack<'m>(model: &'m Model, name: &str) -> &'m Value {
     let mut stacks = model.definitions.get("stacks").into_iter().flatten();
     stacks
         .find(|(other, _)| other.as_str() == name)
@@ -29,7 +29,7 @@ pub(super) fn stack<'m>(model: &'m Model, name: &str) -> &'m Value {
 }
 
 /// Each service's Compose file, name and normal form.
-pub(super) fn services(model: &Model) -> impl Iterator<Item = (&str, &str, &Value)> {
+pub(crate) fn services(model: &Model) -> impl Iterator<Item = (&str, &str, &Value)> {
     let stacks = model.definitions.get("stacks").into_iter().flatten();
     stacks.flat_map(|(_, stack)| {
         let services = stack["services"].as_object().into_iter().flatten();
@@ -127,7 +127,11 @@ pub(super) fn private_network(
 }
 
 /// The role's components expect `mesh`, and are told of another name.
-fn choose_network(change: &mut RepoChange, model: &Model, role: &str) -> Result<Option<String>> {
+pub(crate) fn choose_network(
+    change: &mut RepoChange,
+    model: &Model,
+    role: &str,
+) -> Result<Option<String>> {
     let Some(network) = private_network(change, model, role)? else {
         ensure!(
             role != "galera",

@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::layout::{BACKUPS, BackupLayout, OFFSITE, STORE};
@@ -77,6 +78,10 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Resu
     let text = layout.with_details(&message, &notes);
     session.console().text(&text);
     Ok(())
+}
+
+pub(crate) fn has_data(model: &Model, snapshot: &Snapshot) -> bool {
+    !BackupLayout::of(model, snapshot).data.is_empty()
 }
 
 /// The node that shares the least risk with the data; `None` if the cluster has a store.

@@ -5,3 +5,5 @@ pub mod coverage;
 pub mod enable;
 mod layout;
 mod offsite;
+
+pub(crate) use enable::has_data;

@@ -1,4 +1,210 @@
-//! `windlass failover enable`.
+//! `windlass failover enable`: spreads the worker, backups, uploads and DNS over three nodes. It
+//! keeps no state: each run derives what is left from the definitions and the nodes.
 
-#[allow(dead_code)]
 mod dns;
+mod roles;
+mod uploads;
+
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_model::model::Model;
+use windlass_report::report::escape::clean_lines;
+use windlass_report::report::message::Text;
+
+use crate::app::placement::{choose_network, keep_pinned};
+use crate::checkout::Checkout;
+use crate::remote_worker::{self, InstallOptions, WorkerRolls, push_and_follow};
+use crate::setup::change::RepoChange;
+use crate::setup::{git, interruption, yaml_edit};
+use crate::task::{self, TaskOptions};
+use crate::{BuiltInFiles, Exit, backup, drill, pins};
+use roles::RolePlan;
+use uploads::{SharedVolume, UploadPlan};
+
+pub struct FailoverOptions {
+    /// Docker's names of volumes that may be shared although nothing shows that they hold uploads.
+    pub share: Vec<String>,
+    pub no_share: bool,
+    pub no_dns: bool,
+    pub yes: bool,
+    pub install: InstallOptions,
+}
+
+struct FailoverSetup<'a> {
+    session: &'a Checkout,
+    files: &'a BuiltInFiles,
+    args: FailoverOptions,
+    rolls: &'a dyn WorkerRolls,
+    roles: RolePlan,
+    uploads: UploadPlan,
+}
+
+pub fn enable(
+    session: &Checkout,
+    files: &BuiltInFiles,
+    mut args: FailoverOptions,
+    rolls: &dyn WorkerRolls,
+) -> Result<Exit> {
+    let mut change = RepoChange::open(session)?;
+    let (before, console) = (change.model()?, session.console());
+    git::require_clean(session.repo())?;
+    let mut roles = RolePlan::new(&before)?;
+    ensure!(
+        remote_worker::has_worker(session),
+        "this cluster has no worker: run `windlass worker install` and `git push` first"
+    );
+    let added = pins::add::add(session, files, &mut change, Vec::new())?;
+    ensure!(
+        !added.has_outdated,
+        "the components are outdated: run `windlass component update`, commit and push first"
+    );
+    let uploads = match args.no_share {
+        true => UploadPlan::default(),
+        false => UploadPlan::read(session, &change, &args.share)?,
+    };
+    roles.add_storage(
+        &before,
+        !uploads.shared.is_empty(),
+        backup::has_data(&before, change.snapshot()),
+    );
+    args.install.machines = roles.new_workers.iter().map(ToString::to_string).collect();
+    let setup = FailoverSetup {
+        session,
+        files,
+        args,
+        rolls,
+        roles,
+        uploads,
+    };
+    setup.add_services(&mut change, &before)?;
+    console.error(&setup.plan(&before, &change)?);
+    if !setup.args.yes && !console.confirm("Enable failover?") {
+        console.error("Nothing was changed.");
+        return Ok(Exit::Findings);
+    }
+    if let Err(error) = setup.carry_out(change) {
+        console.error(&clean_lines(&format!(
+            "error: {error:#}\nFailover is not complete. Correct that, and run the same command again."
+        )));
+        return Ok(Exit::Findings);
+    }
+    let after = RepoChange::open(session)?.model()?;
+    let (records, left) = (dns::advice(session, &after), drill::single_points(session)?);
+    console.text(&format!("\nFailover is enabled.\n{records}\n{left}"));
+    Ok(Exit::Done)
+}
+
+impl FailoverSetup<'_> {
+    fn add_services(&self, change: &mut RepoChange, before: &Model) -> Result<()> {
+        for (role, nodes) in &self.roles.added {
+            if !before.nodes.values().any(|node| node.has_role(role)) {
+                pins::add::add(self.session, self.files, change, vec![(*role).to_owned()])?;
+                if *role != roles::STORE {
+                    choose_network(change, before, role)?
+                        .context("failover needs a private network: see `windlass help mesh`")?;
+                }
+            }
+            for node in nodes.iter().filter_map(|name| before.nodes.get(name)) {
+                change.edit(&node.file, |text| yaml_edit::append(text, &["roles"], role))?;
+            }
+        }
+        keep_pinned(change, before)?;
+        if !self.args.no_dns {
+            dns::enable(self.session, self.files, change)?;
+        }
+        change.make_secrets(self.session)?;
+        change.verify(self.session)?;
+        // A Compose file that cannot be edited must stop the command before its first commit.
+        let mut trial = change.clone();
+        uploads::share(&mut trial, &self.uploads.shared)?;
+        trial.verify(self.session)
+    }
+
+    fn plan(&self, before: &Model, change: &RepoChange) -> Result<String> {
+        let layout = self.session.console().layout_of_errors();
+        let (table, mut notes) =
+            self.roles
+                .costs(self.session, &layout, before, &*change.model()?)?;
+        if !self.roles.new_workers.is_empty() {
+            notes.push(
+                "Each worker gets the Git repository, root on all nodes, and all secrets.".into(),
+            );
+        }
+        notes.extend(self.uploads.notes());
+        notes.push(Text::from(
+            "The command commits, pushes and waits for each step.",
+        ));
+        Ok(table + &String::from_iter(notes.iter().map(|note| layout.paragraph(note))))
+    }
+
+    fn carry_out(&self, services: RepoChange) -> Result<()> {
+        // No roll of the branch succeeds before this.
+        self.move_uploads(&self.uploads.unmoved)?;
+        services.apply(Some("Add the services for failover"))?;
+        self.deploy()?;
+        ensure!(
+            self.rolls.settle()? == Exit::Done,
+            "not all services are up"
+        );
+
+        let mut change = RepoChange::open(self.session)?;
+        uploads::share(&mut change, &self.uploads.shared)?;
+        change.apply(Some("Share the uploads between the nodes"))?;
+        self.move_uploads(&self.uploads.shared)?;
+
+        if !self.args.no_dns {
+            let mut change = RepoChange::open(self.session)?;
+            dns::publish(&mut change)?;
+            change.apply(Some("Let the hosts fail over"))?;
+        }
+        if !self.roles.new_workers.is_empty() {
+            remote_worker::install::run_as_step(self.session, self.files, &self.args.install, &[])?;
+        }
+        self.deploy()?;
+        self.back_up()
+    }
+
+    fn deploy(&self) -> Result<()> {
+        let pushed = push_and_follow(self.session, self.rolls)?;
+        ensure!(
+            pushed.is_live || pushed.is_repeated && self.rolls.retry()? == ExitCode::SUCCESS,
+            "the commit is not live"
+        );
+        Ok(())
+    }
+
+    /// One task moves the data of all stacks that the commit changes.
+    fn move_uploads(&self, volumes: &[SharedVolume]) -> Result<()> {
+        let Some(volume) = volumes.first() else {
+            return Ok(());
+        };
+        self.session.console().note("\nThe next roll is refused until the uploads are copied, which this command then does.");
+        if push_and_follow(self.session, self.rolls)?.is_live {
+            return Ok(());
+        }
+        let options = TaskOptions {
+            component: Some("stacks".parse()?),
+            task: Some("move".to_owned()),
+            arguments: vec![volume.stack.clone()],
+            yes: true,
+            ..TaskOptions::default()
+        };
+        let status = interruption::after(|| {
+            task::run(self.session, &options, Some(&|_| self.rolls.retry()))
+        })?;
+        ensure!(status == ExitCode::SUCCESS, "the uploads were not moved");
+        Ok(())
+    }
+
+    /// A new store has nothing yet.
+    fn back_up(&self) -> Result<()> {
+        let model = RepoChange::open(self.session)?.model()?;
+        if !model.nodes.values().any(|node| node.has_role(roles::STORE)) {
+            return Ok(());
+        }
+        let status = interruption::after(|| backup::commands::now(self.session))?;
+        ensure!(status == ExitCode::SUCCESS, "the first backup has failed");
+        Ok(())
+    }
+}

@@ -10,6 +10,7 @@ use windlass_report::report::message::{Level, Message, Step, Text};
 use super::options::{NodeAddition, WORKER_ROLE};
 use crate::app::placement::keep_pinned;
 use crate::checkout::Checkout;
+use crate::drill;
 use crate::setup::change::{RepoChange, roll_step};
 use crate::setup::enrol::{NewMachine, NodeChoices};
 use crate::setup::{dns_records, owner_keys, yaml_edit};
@@ -85,19 +86,37 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     let subject = format!("Add the node {name}");
     change.apply((!args.no_commit).then_some(subject.as_str()))?;
 
+    show(
+        session,
+        message.step(roll_step(args.no_commit)),
+        &node.notes,
+        (&before, &after),
+    )
+}
+
+fn show(
+    session: &Checkout,
+    mut message: Message,
+    notes: &[Text],
+    (before, after): (&Model, &Model),
+) -> Result<()> {
     let layout = session.console().layout();
-    let (old, new) = (dns_records::needed(&before), dns_records::needed(&after));
-    message = message.step(roll_step(args.no_commit));
+    let (old, new) = (dns_records::needed(before), dns_records::needed(after));
     if old != new {
         let step = Step::new("After the roll, add the DNS records below and verify them:");
         message = message.step(step.command("windlass doctor --dns"));
     }
-    let notes: String = node
-        .notes
-        .iter()
-        .map(|note| layout.paragraph(note))
-        .collect();
-    let details = format!("{notes}\n{}", dns_records::changes(&layout, &old, &new));
+    let staying = || after.nodes.values().filter(|node| !node.is_leaving());
+    if staying().count() >= 3 && staying().filter(|node| node.has_role(WORKER_ROLE)).count() < 3 {
+        let step = Step::new("Then prepare the cluster for the loss of any node:");
+        message = message.step(step.command("windlass failover enable"));
+    }
+    let notes = String::from_iter(notes.iter().map(|note| layout.paragraph(note)));
+    let (records, risks) = (
+        dns_records::changes(&layout, &old, &new),
+        drill::single_points(session)?,
+    );
+    let details = format!("{notes}\n{records}\n{risks}");
     session
         .console()
         .text(&layout.with_details(&message, &details));

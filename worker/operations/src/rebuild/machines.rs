@@ -23,15 +23,18 @@ pub(super) struct LostMachine {
     /// When it was first found empty, in seconds since 1970.
     pub(super) since: i64,
     pub(super) is_restored: bool,
+    /// The worker can log in, and may have rolled out certificates that no checkout has.
+    pub(super) is_handed_over: bool,
 }
 
 impl LostMachine {
     /// `None` for a machine that is in use.
     fn inspect(login: Login) -> Result<Option<Self>> {
         let script = format!(
-            "cat {MARK} 2>/dev/null || if [ -L /var/lib/windlass/current ]; then echo used; else echo empty; fi"
+            "ls {MARK}.worker 2>/dev/null || true; cat {MARK} 2>/dev/null || if [ -L /var/lib/windlass/current ]; then echo used; else echo empty; fi"
         );
         let answer = login.as_root(&script, &[])?;
+        let is_handed_over = answer.contains(&format!("{MARK}.worker"));
         let answer = answer.lines().last().unwrap_or_default();
         let (since, is_restored) = match answer.split_once(' ') {
             Some((since, is_restored)) => (since.parse()?, is_restored.parse()?),
@@ -43,6 +46,7 @@ impl LostMachine {
             login,
             since,
             is_restored,
+            is_handed_over,
         }))
     }
 
@@ -52,8 +56,16 @@ impl LostMachine {
         self.login.as_root(&script, content.as_bytes()).map(drop)
     }
 
+    pub(super) fn mark_handed_over(&self) -> Result<()> {
+        self.login
+            .as_root(&format!("touch {MARK}.worker"), &[])
+            .map(drop)
+    }
+
     pub(super) fn unmark(&self) -> Result<()> {
-        self.login.as_root(&format!("rm -f {MARK}"), &[]).map(drop)
+        self.login
+            .as_root(&format!("rm -f {MARK} {MARK}.worker"), &[])
+            .map(drop)
     }
 }
 
@@ -62,6 +74,7 @@ pub(super) fn find_lost(
     session: &Checkout,
     change: &mut RepoChange,
     trust: &HostKeyTrust,
+    only: Option<&NodeName>,
 ) -> Result<BTreeMap<NodeName, LostMachine>> {
     let model = change.model()?;
     let targets = SshTarget::all(&model);
@@ -69,6 +82,7 @@ pub(super) fn find_lost(
         bail!("{why}");
     }
     let mut targets = Vec::from_iter(targets);
+    targets.retain(|(name, _)| only.is_none_or(|only| only == name));
     targets.sort_by_key(|(_, target)| target.jump.is_some());
     let mut lost: BTreeMap<NodeName, LostMachine> = BTreeMap::new();
     for (name, mut target) in targets {
@@ -82,6 +96,10 @@ pub(super) fn find_lost(
         if let Err(refusal) = login.as_user("true", &[]) {
             login.target.host_keys.clear();
             let Ok(key) = login.shown_host_key() else {
+                ensure!(
+                    only.is_none(),
+                    "{refusal}\nIf the new machine has another address, give --public-address."
+                );
                 let text = format!("warning: {name} is not rebuilt: {refusal}");
                 session.console().error(&clean_lines(&text));
                 continue;

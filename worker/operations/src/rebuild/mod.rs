@@ -1,14 +1,16 @@
-//! `windlass rebuild`: takes empty machines to serving sites. It knows nothing of backups: components
-//! bring their data back in a task named `restore-lost`.
+//! `windlass rebuild` and `node replace` take empty machines to serving sites. They know nothing of
+//! backups: components bring their data back in a task named `restore-lost`.
 
+mod address;
 mod machines;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::{ReleaseMeta, ReleaseTask, TaskStage};
 use windlass_report::report::escape::clean_lines;
@@ -16,10 +18,10 @@ use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::observe;
 
 use super::checkout::Checkout;
-use super::remote_worker::InstallOptions;
+use super::remote_worker::{InstallOptions, WorkerRolls, install, push_and_follow};
 use super::setup::change::RepoChange;
 use super::setup::host_key::HostKeyTrust;
-use super::setup::{git, interruption};
+use super::setup::{dns_records, git, interruption};
 use super::task::TaskOptions;
 use super::{BuiltInFiles, Exit, remote_worker, task};
 use machines::LostMachine;
@@ -27,7 +29,15 @@ pub use steps::RollHead;
 
 const TASK: &str = "restore-lost";
 
+pub struct NodeReplacement {
+    pub name: NodeName,
+    /// Empty if the new machine has those of the old one.
+    pub addresses: Vec<IpAddr>,
+}
+
 pub struct RebuildOptions {
+    /// `None`: all empty machines, which must include every member of their clustered services.
+    pub only: Option<NodeReplacement>,
     /// The time that the data is restored to. `None`: the last backups.
     pub until: Option<String>,
     pub trust: HostKeyTrust,
@@ -43,6 +53,7 @@ struct Rebuild<'a> {
     /// `None` unless `windlass worker install` manages the worker.
     install: Option<&'a InstallOptions>,
     roll_head: RollHead<'a>,
+    rolls: &'a dyn WorkerRolls,
 }
 
 /// `session` must take ordered certificates that it lacks for pending.
@@ -51,47 +62,82 @@ pub fn run<'a>(
     files: &BuiltInFiles,
     args: &'a RebuildOptions,
     roll_head: RollHead<'a>,
+    rolls: &'a dyn WorkerRolls,
 ) -> Result<Exit> {
-    let mut change = RepoChange::open(session)?;
-    let edited = git::run(session.repo(), &["status", "--short", "."])?;
-    ensure!(edited.is_empty(), "commit your changes first:\n{edited}");
-    let lost = machines::find_lost(session, &mut change, &args.trust)?;
-    ensure!(
-        !lost.is_empty(),
-        "no machine is empty, so there is nothing to rebuild: see `windlass help restore`"
-    );
+    let (mut change, console) = (RepoChange::open(session)?, session.console());
+    git::require_clean(session.repo())?;
+    let records = dns_records::needed(&*change.model()?);
+    let lost = find_lost(session, &mut change, args)?;
+    let install = remote_worker::has_worker(session).then_some(&args.install);
     let prepared = session.render_snapshot(Arc::new(change.snapshot().clone()))?;
-    let is_sound = !prepared.findings.has_errors();
-    let rendered = prepared.rendered.clone();
-    let Some(rendered) = rendered.filter(|commit| is_sound && commit.bundle.incomplete.is_empty())
-    else {
-        session.show(&prepared);
-        session
-            .console()
-            .error("This commit cannot be rolled. Nothing was changed.");
-        return Ok(Exit::Findings);
-    };
-    let rebuild = Rebuild {
+    let rendered = prepared
+        .rendered
+        .clone()
+        .filter(|_| !prepared.findings.has_errors());
+    let rebuild = rendered.map(|rendered| Rebuild {
         session,
         args,
         rendered,
         lost,
-        install: remote_worker::has_worker(session).then_some(&args.install),
+        install,
         roll_head,
+        rolls,
+    });
+    let is_complete =
+        |it: &Rebuild<'_>| it.uses_worker() || it.rendered.bundle.incomplete.is_empty();
+    let Some(rebuild) = rebuild.filter(is_complete) else {
+        session.show(&prepared);
+        console.error("This commit cannot be rolled. Nothing was changed.");
+        return Ok(Exit::Findings);
     };
+    ensure!(
+        rebuild.uses_worker()
+            || !rebuild.has_survivors()
+            || rebuild.rendered.bundle.pending.is_empty(),
+        "only your worker has the certificates: export them with `windlass cert export`, and give --certificates"
+    );
     rebuild.show_plan()?;
-    if !args.yes && !session.console().confirm("Rebuild the cluster?") {
-        session.console().error("Nothing was changed.");
+    let question = if args.only.is_some() {
+        "Replace the node?"
+    } else {
+        "Rebuild the cluster?"
+    };
+    if !args.yes && !console.confirm(question) {
+        console.error("Nothing was changed.");
         return Ok(Exit::Findings);
     }
     change.apply(Some("Enter the host keys of the rebuilt machines"))?;
-    if let Err(error) = rebuild.carry_out(files) {
-        session.console().error(&clean_lines(&format!(
+    let ended = rebuild.carry_out(files);
+    let needed = dns_records::needed(&rebuild.rendered.model);
+    console.text(&dns_records::changes(&console.layout(), &records, &needed));
+    if let Err(error) = ended {
+        console.error(&clean_lines(&format!(
             "error: {error:#}\nThe rebuild is unfinished. Correct that, and run the same command again."
         )));
         return Ok(Exit::Findings);
     }
     Ok(Exit::Done)
+}
+
+fn find_lost(
+    session: &Checkout,
+    change: &mut RepoChange,
+    args: &RebuildOptions,
+) -> Result<BTreeMap<NodeName, LostMachine>> {
+    if let Some(node) = &args.only {
+        address::replace(session, change, &node.name, &node.addresses)?;
+    }
+    let only = args.only.as_ref().map(|node| &node.name);
+    let lost = machines::find_lost(session, change, &args.trust, only)?;
+    match only {
+        _ if !lost.is_empty() => Ok(lost),
+        Some(name) => bail!(
+            "{name} is in use: turn it off and give the new machine's --public-address, or reinstall it"
+        ),
+        None => bail!(
+            "no machine is empty, so there is nothing to rebuild: see `windlass help restore`"
+        ),
+    }
 }
 
 fn listed<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
@@ -114,6 +160,19 @@ impl Rebuild<'_> {
         self.lost.values().all(|machine| machine.is_restored)
     }
 
+    fn has_survivors(&self) -> bool {
+        self.args.only.is_some() && self.rendered.model.nodes.len() > 1
+    }
+
+    fn is_handed_over(&self) -> bool {
+        self.lost.values().any(|machine| machine.is_handed_over)
+    }
+
+    /// A roll from the checkout would take the ordered certificates from nodes that have them.
+    fn uses_worker(&self) -> bool {
+        self.install.is_some() && (self.has_survivors() || self.is_handed_over())
+    }
+
     fn restorers(&self) -> BTreeSet<ComponentName> {
         let releases = self.rendered.bundle.releases.values();
         restorers(releases.map(|release| &release.meta))
@@ -128,13 +187,13 @@ impl Rebuild<'_> {
             let (lost, others): (Vec<_>, Vec<_>) =
                 members.partition(|node| self.lost.contains_key(node));
             ensure!(
-                lost.is_empty() || others.is_empty(),
-                "{} may still have its data on {}, so nothing was changed. To replace only {}, see `windlass help restore`",
+                lost.is_empty() || others.is_empty() || self.args.only.is_some(),
+                "{} may still have its data on {}, so nothing was changed. To replace only {}, use `windlass node replace`",
                 service.name(),
                 listed(others),
                 listed(lost)
             );
-            services.extend((!lost.is_empty()).then(|| service.name()));
+            services.extend((!lost.is_empty() && others.is_empty()).then(|| service.name()));
         }
         Ok(services)
     }
@@ -144,12 +203,18 @@ impl Rebuild<'_> {
         if !self.is_restored() {
             let (services, restorers) = (self.lost_services()?, self.restorers());
             plan.push("Commit the new host keys, and roll out to all nodes.".to_owned());
+            if self.has_survivors() {
+                plan.push(
+                    "Join the clustered services, which copy their data from the other members."
+                        .to_owned(),
+                );
+            }
             if !services.is_empty() {
                 plan.push(format!("Bootstrap {}.", listed(services)));
             }
             plan.push(match restorers.is_empty() {
                 true => format!("Restore NO DATA, because no component has the task {TASK}. If you have backups, run `windlass component update` first."),
-                false => format!("Restore the data from {}.", listed(restorers)),
+                false => format!("Restore the data that no other node has from {}.", listed(restorers)),
             });
         }
         if self.install.is_some() {
@@ -192,14 +257,12 @@ impl Rebuild<'_> {
         let lost = Vec::from_iter(self.lost.keys().cloned());
         if !self.is_restored() {
             self.lost.values().try_for_each(|node| node.mark(false))?;
-            self.restore(&lost)?;
+            self.restore(files, &lost)?;
             self.lost.values().try_for_each(|node| node.mark(true))?;
         }
         let (mut ordered, mut remark) = (BTreeSet::new(), "");
-        if let Some(install) = self.install {
-            let status = remote_worker::install::run(session, files, install)?;
-            ensure!(status == Exit::Done, "the worker cannot reach every node");
-            remote_worker::push(session.repo())?;
+        if self.install.is_some() {
+            self.hand_over(files)?;
             ordered.clone_from(&self.rendered.bundle.pending);
         } else if self.rendered.bundle.pending.is_empty() {
             remark =
@@ -216,23 +279,79 @@ impl Rebuild<'_> {
         Ok(())
     }
 
-    fn restore(&self, lost: &[NodeName]) -> Result<()> {
+    fn restore(&self, files: &BuiltInFiles, lost: &[NodeName]) -> Result<()> {
         let (session, model) = (self.session, &self.rendered.model);
-        let roll = || self.step(|| steps::roll(session, self.roll_head, model, lost));
-        roll()?;
+        let start = || match self.uses_worker() {
+            true => self.rolls.settle(),
+            false => self.step(|| steps::roll(self.roll_head)),
+        };
+        if self.uses_worker() {
+            self.deploy(files, lost)?;
+        } else {
+            start()?;
+        }
+        steps::require_set_up(session, model, lost)?;
         session
             .console()
             .note("\nThe machines are set up. The rebuild now starts their services.");
         self.phase("early")?;
         self.step(|| steps::allow_bootstraps(session, model, lost))?;
-        let started = roll()?;
-        self.phase("late")?;
+        let started = start()?;
+        let restored = self.phase("late");
         // An application may not start without its data.
-        ensure!(
-            started == Exit::Done || roll()? == Exit::Done,
-            "not all services are up"
-        );
+        if started == Exit::Done || session.cancel.is_cancelled() || start()? == Exit::Done {
+            return restored;
+        }
+        // The other applications need their certificates and releases meanwhile.
+        self.hand_over(files).context("not all services are up")?;
+        let advice = "not all services are up. Commit any fix without pushing it, or an application may start without its data";
+        restored.context(advice)?;
+        bail!(advice)
+    }
+
+    /// The lost nodes that are one of several workers, and so need their broker first.
+    fn postponed_workers(&self) -> Vec<NodeName> {
+        let nodes = self.rendered.model.nodes.iter();
+        let workers = nodes.filter(|(_, node)| node.has_role(remote_worker::ROLE));
+        let mut workers = Vec::from_iter(workers.map(|(name, _)| name.clone()));
+        let are_several = workers.len() > 1;
+        workers.retain(|name| are_several && self.lost.contains_key(name));
+        workers
+    }
+
+    fn deploy(&self, files: &BuiltInFiles, lost: &[NodeName]) -> Result<()> {
+        if !self.is_handed_over() {
+            install::run_as_step(
+                self.session,
+                files,
+                &self.args.install,
+                &self.postponed_workers(),
+            )?;
+            self.lost
+                .values()
+                .try_for_each(LostMachine::mark_handed_over)?;
+        }
+        let pushed = push_and_follow(self.session, self.rolls)?;
+        if pushed.is_repeated
+            && steps::require_set_up(self.session, &self.rendered.model, lost).is_err()
+        {
+            self.rolls.retry()?;
+        }
         Ok(())
+    }
+
+    /// Installs the workers that are still missing, and pushes.
+    fn hand_over(&self, files: &BuiltInFiles) -> Result<()> {
+        let Some(options) = self.install else {
+            return Ok(());
+        };
+        if !self.uses_worker() || !self.postponed_workers().is_empty() {
+            install::run_as_step(self.session, files, options, &[])?;
+            self.lost
+                .values()
+                .try_for_each(LostMachine::mark_handed_over)?;
+        }
+        remote_worker::push(self.session.repo())
     }
 
     fn step<T>(&self, step: impl FnOnce() -> Result<T>) -> Result<T> {

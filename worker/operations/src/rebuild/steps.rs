@@ -24,13 +24,16 @@ pub type RollHead<'a> = &'a dyn Fn() -> LocalBoxFuture<'a, Result<Exit>>;
 
 /// Services may still be down afterwards, because they wait for a bootstrap or for data.
 #[tokio::main]
-pub(super) async fn roll(
+pub(super) async fn roll(roll_head: RollHead<'_>) -> Result<Exit> {
+    roll_head().await
+}
+
+#[tokio::main]
+pub(super) async fn require_set_up(
     session: &Checkout,
-    roll_head: RollHead<'_>,
     model: &Model,
     lost: &[NodeName],
-) -> Result<Exit> {
-    let exit = roll_head().await?;
+) -> Result<()> {
     let observed = observe::releases(&*session.nodes(model)?, lost).await;
     for node in lost {
         let state = observed.state(node);
@@ -39,7 +42,7 @@ pub(super) async fn roll(
             "the roll has not set up {node}"
         );
     }
-    Ok(exit)
+    Ok(())
 }
 
 /// Records what `windlass bootstrap` would, but only for services whose members are all empty.

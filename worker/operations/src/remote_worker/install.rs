@@ -39,13 +39,41 @@ struct Installation<'a> {
 }
 
 pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> Result<Exit> {
+    let console = session.console();
+    let Some((message, exit)) = install(session, files, args, &[])? else {
+        console.error("Nothing was changed.");
+        return Ok(Exit::Findings);
+    };
+    console.text(&console.layout().message(&message));
+    Ok(exit)
+}
+
+/// For a command that pushes next. The nodes in `postponed` lack their broker, and get no worker yet.
+pub(crate) fn run_as_step(
+    session: &Checkout,
+    files: &BuiltInFiles,
+    args: &InstallOptions,
+    postponed: &[NodeName],
+) -> Result<()> {
+    let (mut message, _) = install(session, files, args, postponed)?.context("it was declined")?;
+    message.options.clear();
+    session
+        .console()
+        .text(&session.console().layout().message(&message));
+    Ok(())
+}
+
+/// `None` if the owner declines.
+fn install(
+    session: &Checkout,
+    files: &BuiltInFiles,
+    args: &InstallOptions,
+    postponed: &[NodeName],
+) -> Result<Option<(Message, Exit)>> {
     let mut change = RepoChange::open(session)?;
     let model = change.model()?;
     let branch = git_remote::current_branch(session.repo())?;
-    if let Some(why) = examples::example_nodes(&model, &SshTarget::all(&model))
-        .values()
-        .next()
-    {
+    if let Some((_, why)) = examples::example_nodes(&model, &SshTarget::all(&model)).pop_first() {
         bail!("{why}");
     }
     let mut payload = WorkerPayload::gather(session, files, args, &model, &branch)?;
@@ -71,17 +99,18 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> R
         args,
         model: &model,
         branch,
-        nodes: reachable_nodes(session, &model, &hosts)?,
+        nodes: reachable_nodes(session, &model, if hosts.len() > 1 { &new } else { &hosts })?,
         machines: Vec::new(),
     };
-    if !installation.inspect(&hosts)? {
+    if !installation.inspect(&hosts, postponed)? {
         installation.inherit(&former, &mut payload)?;
     }
     if !installation.is_confirmed(authority) {
-        session.console().error("Nothing was changed.");
-        return Ok(Exit::Findings);
+        return Ok(None);
     }
     let (keys, recipient) = installation.prepare(payload)?;
+    let down = Vec::from_iter(hosts.iter().filter(|host| installation.is_down(host)));
+    let keys = public_keys::with_absent(&change, &keys, &down);
     let revoked = public_keys::record(&mut change, &keys);
     definitions::add_recipient(&mut change, session, &recipient)?;
     change.refuse_uncommitted()?;
@@ -90,7 +119,8 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> R
     let bare_branch = installation.start()?;
     let subject = format!("Install the worker on {}", installation.names());
     let committed = change.apply(Some(&subject))?;
-    installation.finish(bare_branch.as_deref(), !committed.is_empty())
+    let ending = installation.finish(bare_branch.as_deref(), !committed.is_empty())?;
+    Ok(Some(ending))
 }
 
 /// The machines of the command line that the definitions do not have as workers yet.
@@ -144,7 +174,7 @@ fn new_hosts(
     Ok(new)
 }
 
-/// A node that is down must not prevent an upgrade, unless it runs a worker.
+/// A node that is down prevents nothing, unless it is among the `hosts`.
 fn reachable_nodes(
     session: &Checkout,
     model: &Model,
@@ -181,10 +211,19 @@ impl Installation<'_> {
         )
     }
 
+    fn is_down(&self, host: &WorkerHost) -> bool {
+        host.node
+            .as_ref()
+            .is_some_and(|node| !self.nodes.contains_key(node))
+    }
+
     /// Returns whether one of the machines has a worker. Changes nothing there.
-    fn inspect(&mut self, hosts: &[WorkerHost]) -> Result<bool> {
+    fn inspect(&mut self, hosts: &[WorkerHost], postponed: &[NodeName]) -> Result<bool> {
         let (args, mut empty) = (self.args, Vec::new());
         for host in hosts {
+            if self.is_down(host) || postponed.iter().any(|node| node.as_str() == host.name()) {
+                continue;
+            }
             let peers = hosts
                 .iter()
                 .map(WorkerHost::name)
@@ -220,6 +259,11 @@ impl Installation<'_> {
         }
         let has_worker = !self.machines.is_empty();
         self.machines.append(&mut empty);
+        // New workers would get other shared keys than those that return.
+        ensure!(
+            has_worker || self.machines.len() == hosts.len(),
+            "no installed worker is reachable: to move the worker, see `windlass help install`"
+        );
         Ok(has_worker)
     }
 
@@ -367,8 +411,8 @@ impl Installation<'_> {
         Ok(())
     }
 
-    fn finish(&self, bare_branch: Option<&str>, has_committed: bool) -> Result<Exit> {
-        let (repo, output) = (self.session.repo(), self.session.console());
+    fn finish(&self, bare_branch: Option<&str>, has_committed: bool) -> Result<(Message, Exit)> {
+        let repo = self.session.repo();
         let push = match (bare_branch, &self.args.repository) {
             (Some(branch), _) => {
                 git_remote::connect(repo, &git_remote::transport(self.session)?, branch)?
@@ -394,7 +438,7 @@ impl Installation<'_> {
         let missed = joined(missed.map(NodeName::as_str), ", ");
         if !missed.is_empty() {
             message = message.about(format!(
-                "Its keys were not updated on {missed}: run this command again when you can log in there."
+                "Its keys were not updated on {missed}: run `windlass worker install` again when you can log in there."
             ));
         }
         message = message
@@ -412,11 +456,9 @@ impl Installation<'_> {
                 BARE_REPOSITORY,
             )));
         }
-        output.text(&output.layout().message(&message));
-        Ok(if missed.is_empty() {
-            Exit::Done
-        } else {
-            Exit::Findings
+        Ok(match missed.is_empty() {
+            true => (message, Exit::Done),
+            false => (message, Exit::Findings),
         })
     }
 }

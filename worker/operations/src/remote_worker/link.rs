@@ -33,7 +33,7 @@ shift 2; unset TMPDIR
 setpriv --reuid=windlass --regid=windlass --init-groups /usr/local/bin/windlass "$@""#;
 const SERVICE_STATE: &str =
     "if [ -x /usr/local/bin/windlass ]; then systemctl is-active windlass || true; fi";
-const MOVE_WORKER: &str = "To deploy while its machine is down, move the worker to another node: see `windlass help recovery`.";
+const MOVE_WORKER: &str = "To deploy while its machine is down, move the worker to another node: see `windlass help recovery`. For an empty machine in its place, run `windlass node replace NAME`.";
 /// As `ssh` reports it.
 const CONNECTION_LOST: u8 = 255;
 

@@ -8,9 +8,13 @@ mod machine;
 mod options;
 mod payload;
 mod public_keys;
+mod rolls;
 mod workers;
 
 pub(crate) use git_remote::{push, remote};
 pub use link::WorkerLink;
 pub use options::InstallOptions;
+pub use rolls::WorkerRolls;
+pub(crate) use rolls::push_and_follow;
+pub(crate) use workers::ROLE;
 pub use workers::has_worker;

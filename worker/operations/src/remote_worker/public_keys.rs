@@ -27,6 +27,18 @@ pub(super) fn former_workers(change: &RepoChange, hosts: &[WorkerHost]) -> Vec<S
         .collect()
 }
 
+/// The current keys and those on record for the workers that are down, in the order of their names.
+pub(super) fn with_absent(change: &RepoChange, current: &str, absent: &[&WorkerHost]) -> String {
+    let text = change.text(CURRENT).unwrap_or_default();
+    let name = |line| entries(line).next().map(|(_, name)| name);
+    let kept = text
+        .lines()
+        .filter(|line| absent.iter().any(|host| name(line) == Some(host.name())));
+    let mut lines = Vec::from_iter(current.lines().chain(kept));
+    lines.sort_by_key(|line| name(line));
+    lines.into_iter().flat_map(|line| [line, "\n"]).collect()
+}
+
 /// Returns all revoked keys.
 pub(super) fn record(change: &mut RepoChange, current: &str) -> String {
     let known = [REVOKED, CURRENT]

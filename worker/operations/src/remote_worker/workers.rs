@@ -14,7 +14,7 @@ use super::git_remote::current_branch;
 use crate::checkout::Checkout;
 
 /// The component, and the role of nodes that run a worker.
-pub(super) const ROLE: &str = "windlass-worker";
+pub(crate) const ROLE: &str = "windlass-worker";
 pub(super) const BARE_REPOSITORY: &str = "/srv/windlass/cluster.git";
 pub(super) const ACME_PORT: u16 = 8402;
 

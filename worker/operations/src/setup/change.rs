@@ -24,6 +24,7 @@ use super::wanted_secrets::wanted;
 use super::{git, interruption};
 use crate::checkout::Checkout;
 
+#[derive(Clone)]
 pub struct RepoChange {
     dir: PathBuf,
     before: Arc<Snapshot>,

@@ -64,3 +64,10 @@ pub(super) fn commit(dir: &Path, subject: &str, paths: &[&str]) -> Result<()> {
         _ => Ok(()),
     }
 }
+
+/// For a command that pushes, and so must not leave the owner's edits half deployed.
+pub(crate) fn require_clean(dir: &Path) -> Result<()> {
+    let edited = run(dir, &["status", "--short", "."])?;
+    anyhow::ensure!(edited.is_empty(), "commit your changes first:\n{edited}");
+    Ok(())
+}

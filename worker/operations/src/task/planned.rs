@@ -93,9 +93,19 @@ pub(super) async fn run(
     } else {
         catalog
     };
-    let plain = Box::pin(staged::run(session, nodes, catalog, sources, found, args));
-    let Some(planner) = sources.stage(task, TaskStage::Plan).first().copied() else {
-        return plain.await;
+    let plain = |source| {
+        Box::pin(staged::run(
+            session,
+            nodes,
+            catalog,
+            (sources, source),
+            found,
+            args,
+        ))
+    };
+    let planners = sources.stage(task, TaskStage::Plan);
+    let Some(planner) = planners.first() else {
+        return plain(None).await;
     };
     let mut run = PlannedRun {
         session,
@@ -109,7 +119,7 @@ pub(super) async fn run(
         model,
         retry,
     };
-    let plan = match Box::pin(run.read_plan()).await {
+    let plan = match Box::pin(run.find_plan(&planners)).await {
         Ok(plan) => plan,
         Err(error) => return Ok(error.downcast::<SourceFailed>()?.status.into()),
     };
@@ -118,7 +128,7 @@ pub(super) async fn run(
         "the steps of this task choose their nodes: omit --node"
     );
     if plan.plain {
-        let status = plain.await?;
+        let status = plain(Some(&run.planner.node)).await?;
         if status != ExitCode::SUCCESS {
             return Ok(status);
         }
@@ -136,9 +146,29 @@ pub(super) async fn run(
     Ok(result.into())
 }
 
-impl PlannedRun<'_> {
-    async fn read_plan(&self) -> Result<TaskPlan> {
-        let calls = staged::bind(self.session, &[self.planner], self.args, &self.id)?;
+impl<'a> PlannedRun<'a> {
+    /// A node may leave the task to the next, as a backup store does that lacks the snapshots.
+    /// If all do, the first must plan.
+    async fn find_plan(&mut self, planners: &[&'a NodeTask]) -> Result<TaskPlan> {
+        let declines = |failed: &SourceFailed| failed.status == runner::NOT_HERE;
+        let first = self.planner;
+        for planner in planners.iter().filter(|_| planners.len() > 1) {
+            self.planner = planner;
+            match Box::pin(self.read_plan(true)).await {
+                Err(error) if error.downcast_ref().is_some_and(declines) => {}
+                plan => return plan,
+            }
+        }
+        self.planner = first;
+        Box::pin(self.read_plan(false)).await
+    }
+
+    async fn read_plan(&self, has_next: bool) -> Result<TaskPlan> {
+        let mut calls = staged::bind(self.session, &[self.planner], self.args, &self.id)?;
+        for call in calls.iter_mut().filter(|_| has_next) {
+            call.arguments
+                .push(("WINDLASS_HAS_NEXT".into(), "yes".into()));
+        }
         let (sender, mut chunks) = mpsc::channel::<Chunk>(1);
         let sending = async move { staged::send(self.nodes, &calls[0], &sender).await };
         // Dropping the receiver stops the command.

@@ -9,7 +9,7 @@ use super::input::ReplayedInput;
 use crate::checkout::Checkout;
 
 /// A task's way to say "not on this node".
-const NOT_HERE: u8 = 75;
+pub(super) const NOT_HERE: u8 = 75;
 const TIMED_OUT: u8 = 124;
 pub(super) const INTERRUPTED: u8 = 130;
 /// As `ssh` reports it.

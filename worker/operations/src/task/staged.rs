@@ -8,6 +8,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::process::ChildStdout;
 use tokio::sync::mpsc::Sender;
 use windlass_adapters::node::{Nodes, NodesTaskExt as _, TaskCall};
+use windlass_model::ids::NodeName;
 use windlass_model::release::TaskStage;
 
 use super::calls::{call, is_confirmed};
@@ -34,14 +35,16 @@ pub(super) async fn run(
     session: &Checkout,
     nodes: &Nodes,
     catalog: &TaskCatalog,
-    sources: &TaskCatalog,
+    (sources, planner): (&TaskCatalog, Option<&NodeName>),
     found: &[&NodeTask],
     args: &TaskOptions,
 ) -> anyhow::Result<ExitCode> {
     let task = &found.first().context("no node has the task")?.task;
     let id = uuid::Uuid::new_v4().simple().to_string();
     let sources = bind(session, &sources.stage(task, TaskStage::Input), args, &id)?;
-    let source = sources.first().filter(|_| task.has_input);
+    let source = sources
+        .iter()
+        .find(|call| task.has_input && planner.is_none_or(|node| node == call.node));
     ensure!(
         source.is_some() || !task.has_input,
         "no reachable node has the input of this task"

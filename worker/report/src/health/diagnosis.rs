@@ -312,10 +312,12 @@ impl<'a> Group<'a> {
 
     /// The causes with their reachable nodes, and the effects that clients notice.
     fn parts(&self, facts: &HealthFacts) -> BTreeSet<String> {
-        let effects = self
-            .effects
-            .iter()
-            .filter(|it| matches!(it, Service(_) | Zone(_) | Site(_)));
+        // A lost edge degrades every site, also one that is added later.
+        let is_node_lost = self.roots.iter().any(|root| matches!(root, Node(_)));
+        let effects = self.effects.iter().filter(|it| match it {
+            Site(_) => !is_node_lost || it.is_outage(facts),
+            _ => matches!(it, Service(_) | Zone(_)),
+        });
         let part = |fault: &HealthItem<'_>| {
             let is_down = fault.is_outage(facts) || fault.state(facts) == HealthState::Down;
             format!(

@@ -10,7 +10,7 @@ use windlass_adapters::queue::{Event, OperatorRequest, RollbackRequest};
 use windlass_adapters::store::latest_roll::{LatestRoll, LatestRollExt as _, ROLLBACK};
 use windlass_engine::observed::{AttemptPhase, Observed};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{TakingBack, taken_back};
+use windlass_engine::plan::{TakingBack, taken_back_by_majority};
 use windlass_model::codes::plan::CANCELLED;
 use windlass_model::fence::next_generation;
 use windlass_model::finding::Finding;
@@ -119,7 +119,7 @@ impl<F: Fleet> Rollback<'_, F> {
                 .filter_map(|(node, _)| observed.state(node));
             states.any(|state| latest.as_ref().is_some_and(|it| it.is_overlaid(state)))
         };
-        let taking = match taken_back(&observed, &order, &wanted) {
+        let taking = match taken_back_by_majority(&observed, &order, &wanted, &request.commit) {
             Ok(taking) if is_of(&request.commit, &taking, &observed) && !is_overlaid(&taking) => {
                 taking
             }

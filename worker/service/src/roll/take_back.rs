@@ -29,8 +29,15 @@ pub struct TakeBack<'a, N> {
 pub fn members(observed: &Observed, wanted: &BTreeSet<NodeName>) -> Members {
     let nodes = observed.nodes.keys().filter(|_| wanted.is_empty());
     let members = nodes.filter_map(|node| {
-        let held = &observed.state(node)?.current.as_ref()?.components;
-        let systems = held.iter().filter(|own| own.members.is_some());
+        // An unreachable node may be a member of anything.
+        let states = observed
+            .state(node)
+            .map_or_else(|| observed.states().collect(), |state| vec![state]);
+        let held = states
+            .into_iter()
+            .flat_map(|state| &state.current)
+            .flat_map(|release| &release.components);
+        let systems = held.filter(|own| own.members.is_some());
         let systems: BTreeSet<_> = systems.map(|own| own.name.clone()).collect();
         (!systems.is_empty()).then(|| (node.clone(), systems))
     });
@@ -40,7 +47,9 @@ pub fn members(observed: &Observed, wanted: &BTreeSet<NodeName>) -> Members {
 impl<N: NodeWriter> TakeBack<'_, N> {
     /// Returns whether the node went back.
     pub async fn turn(&mut self, node: &NodeName, attempt: &Attempt) -> bool {
-        if let Some(other) = absent_fellow(self.nodes, &self.members, node).await {
+        if let Some(other) = absent_fellow(self.nodes, &self.members, node).await
+            && !spares_members(self.nodes, &self.members, node, attempt).await
+        {
             let mend =
                 format!("bring {other} up, or take the risk with `windlass rollback {node}`");
             self.keeps(
@@ -90,6 +99,27 @@ fn reason(error: &NodeError) -> String {
             .map_or_else(|| error.to_string(), |last| format!("{error}: {last}")),
         _ => error.to_string(),
     }
+}
+
+/// Whether the turn changed no file of a clustered service, so that its rollback restarts no member.
+async fn spares_members<N: NodeWriter>(
+    nodes: &N,
+    members: &Members,
+    node: &NodeName,
+    attempt: &Attempt,
+) -> bool {
+    let (Some(base), target) = (attempt.base, attempt.target) else {
+        return false;
+    };
+    let script = format!(
+        "cd /var/lib/windlass/releases && sort {base}/manifest {target}/manifest 2>/dev/null | uniq -u | cut -f 5 | sort -u"
+    );
+    let Ok((Some(0), changed)) = nodes.run(node, &script, 30).await else {
+        return false;
+    };
+    let mut services = members.values().flatten();
+    !changed.trim().is_empty()
+        && !services.any(|name| changed.lines().any(|line| line == name.as_str()))
 }
 
 /// A member that is not in or no longer answers, of a system in which this node is.

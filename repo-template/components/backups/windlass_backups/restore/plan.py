@@ -20,6 +20,7 @@ class Verb(StrEnum):
     CHECK = auto()
     DISCARD = auto()
     # Only in a rebuild.
+    ADMIT = auto()
     RECORD = auto()
     DUMP = auto()
     ACCEPT = auto()

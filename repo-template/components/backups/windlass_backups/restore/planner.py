@@ -2,15 +2,17 @@
 
 import json
 import math
+import os
 import sys
 from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 
-from windlass_lib.errors import Failure, printable
+from windlass_lib.errors import Failure, NotHere, printable
 
 from .. import datasets
 from ..errors import EXPECTED
 from ..files import stream
-from ..store import sandbox
+from ..store import sandbox, store
 from ..system import Json, read_json, reading, settings
 from ..units import moment
 from ..wal import pull as wal_pull
@@ -240,8 +242,24 @@ def _of_stack(stack: str, search: Search) -> list[Json]:
     return _while_stopped(parts, _users(targets), again)
 
 
+def defer_to_better_store(until: Keyword | float) -> None:
+    """A store that is new, or was down, lacks snapshots that another may have."""
+    if "WINDLASS_HAS_NEXT" not in os.environ:
+        return
+    times = [snapshot.time for series in store.all_series() for snapshot in series.snapshots()]
+    if until is Keyword.BEFORE_LOSS:
+        is_suitable = any(series.losses() for series in store.all_series())
+    elif isinstance(until, Keyword):
+        is_suitable = max(times, default=0) > datetime.now(UTC).timestamp() - settings("store")["max_age"]
+    else:
+        is_suitable = min(times, default=math.inf) <= until
+    if not is_suitable:
+        raise NotHere(f"The store {settings()['name']} has no backup of that time.")
+
+
 def plan(what: str, until: str, node: str) -> None:
     target, search = Target(what), Search(parse_until(until), node)
+    defer_to_better_store(search.until)
     with reading("store"):
         if database := _postgresql_named(target):
             print(json.dumps({"groups": _of_postgresql(database, search)}))

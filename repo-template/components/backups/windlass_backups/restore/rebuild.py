@@ -1,4 +1,4 @@
-"""The store's side of `windlass rebuild`: which data the lost machines had, and which of it is back."""
+"""The store's side of `windlass rebuild` and `node replace`: which data the lost machines had, and which of it is back."""
 
 import json
 import sys
@@ -16,7 +16,7 @@ from ..system import ETC, STATE, Json, read_json, reading, save_json, settings
 from . import plan as restore_plan, planner
 from .plan import Step, Verb
 from .planner import Search, nodes_of, parts_of, tell
-from .targets import Target, parse_until
+from .targets import Kind, Target, parse_until
 
 # For each part that is back, when its machine was found empty.
 PROGRESS = STATE / "rebuilt.json"
@@ -40,8 +40,17 @@ class Rebuild:
         """Zero if one of them still has its data."""
         return min((self.lost.get(node, 0) for node in nodes), default=0)
 
+    @property
+    def rejoining(self) -> list[str]:
+        """The lost managers of a swarm that has survived. Its services refuse to start on their empty volumes."""
+        managers = settings("restore")["managers"]
+        return [] if self._since(managers) else [node for node in managers if node in self.lost]
+
     def datasets(self) -> list[Dataset]:
         return [dataset for dataset in datasets.defined() if self._since(dataset.nodes)]
+
+    def affects(self, targets: list[Target]) -> bool:
+        return any(self._since(nodes_of(target)) for target in targets)
 
     def due(self, targets: list[Target]) -> list[Target]:
         done = _progress()
@@ -70,16 +79,21 @@ def _require_backups(rebuild: Rebuild, search: Search) -> None:
     def has_backups() -> bool:
         return any(snapshot.time <= search.before for series in store.all_series() for snapshot in series.snapshots())
 
+    planner.defer_to_better_store(min(search.before, search.limit or search.before))
     if settings()["name"] in rebuild.lost and (ETC / "offsite.json").exists() and not FETCHED.exists():
         tell("The store was lost too. Fetching the off-site copy.")
         with redirect_stdout(sys.stderr):
             offsite.fetch("latest")
         FETCHED.touch()
-    if rebuild.datasets() and not has_backups():
-        raise Failure(f"{store.root()} has no snapshot from before the loss. Mount its disk, or fetch an off-site copy")
+    # If the only store was on the replaced node, the rest of that node must still come back.
+    was_only_store = rebuild.rejoining and all(name in rebuild.lost for name in settings("restore")["stores"])
+    if rebuild.datasets() and not has_backups() and not was_only_store:
+        raise Failure(
+            f"{store.root()} has no snapshot from before the loss. Mount its disk, start another store, or fetch an off-site copy"
+        )
 
 
-def _restoring(stacks: list[str], targets: list[Target], search: Search, absent: set[Target]) -> list[Json]:
+def _restoring(stacks: list[str], targets: list[Target], search: Search, absent: set[Target], rejoining: list[str]) -> list[Json]:
     """A stack starts only after its progress is recorded, so a repetition never replaces what it has written since."""
     managers = settings("restore")["managers"]
     backups = search.backups([target for target in targets if target not in absent])
@@ -97,7 +111,17 @@ def _restoring(stacks: list[str], targets: list[Target], search: Search, absent:
             tell(f"    {target.name} has NO BACKUP, and stays empty")
     record = Step(Verb.RECORD, [target.name for target in targets]).on([settings()["name"]], "The progress was not recorded.")
     afterwards = [record, *restore_plan.resuming(stacks, managers)]
-    return restore_plan.together(parts, stacks, managers, afterwards) if parts else [{"run": afterwards}]
+    if not parts:
+        # The owner decides whether a stack starts empty, or mounts the store's disk and repeats the command.
+        return [] if rejoining and targets else [{"run": afterwards}]
+    if not (rejoining and stacks):
+        return restore_plan.together(parts, stacks, managers, afterwards)
+    admit = Step(Verb.ADMIT, stacks).on(rejoining, "The stack cannot start on the new machine.", on_each=True)
+    afterwards += restore_plan.awaiting(stacks, rejoining)
+    # A dump needs its server first.
+    if any(part.target.kind is Kind.DUMP for part in parts):
+        return [{"run": [admit]}, *restore_plan.together(parts, stacks, rejoining, afterwards)]
+    return restore_plan.together(parts, stacks, rejoining, [admit, *afterwards])
 
 
 def _folders(rebuild: Rebuild, search: Search) -> list[Json]:
@@ -105,7 +129,11 @@ def _folders(rebuild: Rebuild, search: Search) -> list[Json]:
     shared = settings()["shared_folder"]
     folders = [dataset for dataset in rebuild.datasets() if dataset.kind == "folder"]
     local = [Target(folder.name) for folder in folders if not (shared and Path(folder.source).is_relative_to(shared))]
-    return [group | {"optional": True} for target in rebuild.due(local) for group in _restoring([], [target], search, set())]
+    return [
+        group | {"optional": True}
+        for target in rebuild.due(local)
+        for group in _restoring([], [target], search, set(), rebuild.rejoining)
+    ]
 
 
 def _everything(rebuild: Rebuild, search: Search) -> list[Json]:
@@ -116,18 +144,18 @@ def _everything(rebuild: Rebuild, search: Search) -> list[Json]:
     absent = {*map(Target.of_database, settings("restore")["databases"]), *planner.defined_in_postgresql().values()} - {
         *databases
     }
-    of_stacks = {stack: rebuild.due(parts_of(stack)) for stack in datasets.stacks()}
+    of_stacks = {stack: rebuild.due(parts_of(stack)) for stack in datasets.stacks() if rebuild.affects(parts_of(stack))}
     others = [*databases, *(Target(dataset.name) for dataset in rebuild.datasets() if dataset.kind == "folder")]
     groups = []
     # An empty application must not take orders, or offer its installer, during the transfers.
-    if empty := [stack for stack, targets in of_stacks.items() if targets]:
+    if not rebuild.rejoining and (empty := [stack for stack, targets in of_stacks.items() if targets]):
         groups.append({"run": [Step(Verb.PAUSE, empty).on(settings("restore")["managers"], "The stacks were not stopped.")]})
     # First, because a stack may use them without naming them.
     for target in rebuild.due(others):
         if not any(target in targets for targets in of_stacks.values()):
-            groups += _restoring([], [target], search, absent)
+            groups += _restoring([], [target], search, absent, rebuild.rejoining)
     for stacks, targets in restore_plan.applications(of_stacks):
-        groups += _restoring(stacks, targets, search, absent)
+        groups += _restoring(stacks, targets, search, absent, rebuild.rejoining)
     return groups
 
 
@@ -136,16 +164,15 @@ def _preview(rebuild: Rebuild, search: Search) -> list[Json]:
     for node in settings("restore")["registries"]:
         if node in rebuild.lost:
             tell(f"The registry on {node} is lost. Unless a folder above has its images, you must push them again.")
-    if (built := settings("restore").get("built")) and all(node in rebuild.lost for node in settings("restore")["managers"]):
-        tell(f"No stack starts until {', '.join(built)} can be built again, so no Git URL of a build may lead to this cluster.")
     return []
 
 
 def _finishing(rebuild: Rebuild, _: Search) -> list[Json]:
     nodes = sorted({node for dataset in rebuild.datasets() for node in dataset.nodes})
     failure = "The data is restored, but not backed up again."
-    steps = [Step(Verb.DUMP, []).on(nodes, failure, on_each=True), Step(Verb.ACCEPT, []).on([settings()["name"]], failure)]
-    return [{"run": steps}] if nodes else []
+    stores = settings("restore").get("stores") or [settings()["name"]]
+    dumps = [Step(Verb.DUMP, []).on(nodes, failure, on_each=True)] if nodes else []
+    return [{"run": [*dumps, Step(Verb.ACCEPT, []).on(stores, failure, on_each=True)]}]
 
 
 def plan(phase: str, until: str, *lost: str) -> None:

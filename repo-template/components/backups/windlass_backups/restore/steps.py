@@ -71,7 +71,7 @@ def _keeping_owner(name: str) -> Iterator[None]:
 
 def of_rebuild(value: str, run_id: str, *lost: str) -> int:
     step = Step.parse(value)
-    if step.verb in (Verb.RECEIVE, Verb.PAUSE):
+    if step.verb in (Verb.RECEIVE, Verb.PAUSE, Verb.ADMIT):
         survivors.require_rebuild()
     match Verb(step.verb):
         case Verb.RECEIVE:
@@ -79,6 +79,10 @@ def of_rebuild(value: str, run_id: str, *lost: str) -> int:
         case Verb.SWAP if step.names[0].startswith("folder/"):
             with _keeping_owner(step.names[0]):
                 restore.swap(step.names[0], run_id)
+        case Verb.ADMIT:
+            _pause(step.names)
+            for stack in step.names:
+                swarm.admit(stack, [found.users[0][1] for found in datasets.of_stack(stack) if found.is_dumped and found.is_here])
         case Verb.RECORD:
             Rebuild.parse(lost).record(step.names)
         case Verb.DUMP:

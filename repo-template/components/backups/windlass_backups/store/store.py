@@ -116,12 +116,17 @@ class Loss:
         return f"{self.reason} after {moment(self.before.time)}"
 
 
+def _was_shared(before: Measurement, after: Measurement) -> bool:
+    """Whether a volume has moved to GlusterFS. Only a machine's origin has two words."""
+    return after.snapshot.kind == "volume" and " " in before.origin and " " not in after.origin
+
+
 def find_losses(measurements: list[Measurement]) -> list[Loss]:
     """Sizes are compared with the peak, so shrinking in steps counts too."""
     peak, found = 0, []
     for before, after in pairwise(measurements):
         peak = max(peak, before.size)
-        if peak and before.origin != after.origin:
+        if peak and before.origin != after.origin and not _was_shared(before, after):
             found.append(Loss(before.snapshot, after.snapshot, StartedAnew()))
         elif after.size < peak / 2 and (peak >= SIGNIFICANT or not after.size):
             found.append(Loss(before.snapshot, after.snapshot, Shrank(peak, after.size)))

@@ -174,14 +174,18 @@ def _mark(request: Json) -> Mark:
     _expire_base(request["stored_label"])
     server = json.loads(_sql(SERVER))
     # Each closed log travels to the standbys at its full size, so an idle cluster closes none.
-    if (last := request["last"]) and plan.is_idle(Mark.parse(last), server):
-        return replace(Mark.parse(last), time=server["time"])
+    # With several stores, the newest mark may be that of another.
+    newest = runtime_file("mark")
+    for last in [request["last"], newest.exists() and read_json(newest)] if request["last"] else []:
+        if last and plan.is_idle(Mark.parse(last), server):
+            return replace(Mark.parse(last), time=server["time"])
     history = (DATA / f"pg_wal/{server['timeline']:08X}.history").read_text() if server["timeline"] > 1 else ""
     programs = [server["version"], *(module.name for module in wal_programs.modules(_major()))]
     server |= {"forks": plan.parse_history(history), "programs": hashlib.sha256(" ".join(programs).encode()).hexdigest()}
     name = f"windlass-{uuid.uuid4().hex}"
     made = Mark.parse(server | json.loads(_sql(MARK, f"--set=name={name}")) | {"name": name})
     _await_archiver(plan.log_at(made, made.position - 1))
+    save_json(newest, asdict(made))
     return made
 
 
@@ -236,7 +240,12 @@ def _base(request: Json) -> Base:
         return found
     if failed.exists() and (failure := read_json(failed))["retry"] > time.time():
         raise Failure(f"{failure['text']}. To try again before {moment(failure['retry'])}, delete {failed}")
+    earlier = _kept_base()
     with lock("base"):
+        # Another store has requested one meanwhile, and is about to pull it.
+        if (kept := _kept_base()) and kept != earlier:
+            time.sleep(max(kept.time - time.time(), 0))
+            return kept
         _delete_base()
         began = time.time()
         try:
@@ -255,7 +264,10 @@ def _base(request: Json) -> Base:
 def answer(request: Json) -> Json:
     _require_primary()
     try:
-        return asdict(_base(request) if request["ask"] == "base" else _mark(request))
+        if request["ask"] == "base":
+            return asdict(_base(request))
+        with lock("mark"):
+            return asdict(_mark(request))
     except Failure:
         # A failover has an alert of its own.
         _require_primary()

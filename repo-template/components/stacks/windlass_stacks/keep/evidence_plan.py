@@ -68,6 +68,11 @@ def upload_folder(folder: str) -> str:
     return ""
 
 
+def is_only_for_uploads(folder: str) -> bool:
+    """Not `storage`, where servers also keep their indexes and queues."""
+    return bool(upload_folder(folder)) and not folder.rstrip("/").endswith("/storage")
+
+
 def is_upload(name: str) -> bool:
     return not (NO_UPLOAD.search(name) or CODE.search(name) or SCRATCH_DATABASE.search(name))
 

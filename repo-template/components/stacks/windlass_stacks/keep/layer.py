@@ -90,6 +90,10 @@ def _is_written_database(listing: Listing, name: str, since: float) -> bool:
     return is_database and any(_is_written(listing, name + ending, since) for ending in ("", *evidence_plan.JOURNALS))
 
 
+def _sample(listing: Listing) -> list[str]:
+    return sorted(listing.files, key=lambda name: ".sqlite" not in name and not name.endswith("db"))[:SAMPLE]
+
+
 def search(layers: list[str], since: float, working_folder: str) -> list[Finding]:
     """The data in the first of the layers, which is the writable one."""
     found: set[Finding] = set()
@@ -117,11 +121,22 @@ def search(layers: list[str], since: float, working_folder: str) -> list[Finding
         if any(_is_written(listing, name, since) for name in candidates):
             found.add(Finding(uploads, Evidence.UPLOADS))
             known += (f"{uploads}/",)
-        for name in sorted(listing.files, key=lambda name: ".sqlite" not in name and not name.endswith("db"))[:SAMPLE]:
+        for name in _sample(listing):
             if _is_written_database(listing, name, since) and not has_ended():
                 shipped = (file for layer in layers[1:] for below in _walk(layer, listing.path) for file in below.files)
                 found.add(evidence_plan.of_database(posixpath.join(listing.path, name), working_folder, islice(shipped, SAMPLE)))
     return [finding for finding in evidence_plan.outermost(found) if finding.path.isprintable()]
+
+
+def has_database(volume: str) -> bool:
+    """Databases are near the top, so the search of a large volume may end early."""
+    deadline = time.monotonic() + 10 * PATIENCE
+    for listing in _walk(volume, "/", lambda _path: time.monotonic() > deadline):
+        if evidence_plan.is_server_folder({*listing.files, *listing.folders}):
+            return True
+        if any(name.endswith(evidence_plan.DATABASE_ENDINGS) or _has_sqlite_header(listing, name) for name in _sample(listing)):
+            return True
+    return False
 
 
 def _layers(container: Json) -> list[str]:

@@ -9,7 +9,7 @@ from typing import assert_never
 
 from windlass_lib import docker
 
-from ..builds import builds, stored
+from ..builds import stored
 from ..database import guard as database_guard
 from ..definitions import Service, Stack, is_rollback, node
 from ..errors import RetryLater, StepError
@@ -20,7 +20,7 @@ from ..move import guard as move_guard
 from ..status import logs
 from ..storage import consent, guard, volumes
 from ..swarm import helpers, jobs, records, services, spec
-from . import plan as roll_plan, retention, update_plan, updates
+from . import new_machine, plan as roll_plan, retention, update_plan, updates
 from .plan import Chore, Deploy, DeployElsewhere, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
 
@@ -33,7 +33,7 @@ def prepare(stacks: list[Stack]) -> None:
     if not is_rollback():
         prefetch.start(stacks, roll_plan.switching_later(_release(stacks), _recorded_releases(), node().name))
     with _lenient_in_rollback():
-        builds.provide(stacks)
+        new_machine.build(stacks)
     planned = _plan(stacks, stacks)
     by_name = {stack.name: stack for stack in stacks}
     paired = [(by_name[update.service.stack], update) for update in planned]
@@ -58,7 +58,7 @@ def prepare(stacks: list[Stack]) -> None:
 def _plan(chosen: list[Stack], stacks: list[Stack]) -> list[Update]:
     """Pulls the images of all that may run here: Swarm may move a service here while the registry is unreachable."""
     planned = []
-    for service in (service for stack in chosen for service in stack.services):
+    for service in (service for stack in new_machine.built(chosen) for service in stack.services):
         with _lenient_in_rollback():
             planned.append(updates.plan(service))
     return updates.related(planned, stacks)
@@ -110,7 +110,7 @@ def prune(stacks: list[Stack]) -> None:
         return
     late = [stack for stack in stacks if not stack.home and any(service.is_late for service in stack.services)]
     planned = _plan(late, stacks)
-    for stack in late:
+    for stack in new_machine.built(late):
         _require_instances(stack)
     _apply(roll_plan.prune(stacks, is_rollback=False), stacks, planned)
     for stack in stacks:

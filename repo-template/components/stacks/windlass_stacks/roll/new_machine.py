@@ -1,0 +1,60 @@
+"""Stacks that cannot start on a new machine, for lack of an image or of their data. They hold up no other stack."""
+
+import json
+import os
+
+from ..builds import builds
+from ..builds.plan import PREFIX
+from ..definitions import REBUILDING, Stack, is_rollback, node
+from ..errors import StepError
+from ..swarm import records, spec
+
+UNBUILT = "unbuilt"
+
+
+def _images(stack: Stack) -> list[str]:
+    return sorted({service.compose.image for service in stack.services if service.compose.image.startswith(PREFIX)})
+
+
+def _build_failure(stack: Stack) -> str | None:
+    if _images(stack) and (record := records.get(UNBUILT, stack.name)):
+        images, failure = json.loads(record)
+        return str(failure) if images == _images(stack) else None
+    return None
+
+
+def build(stacks: list[Stack]) -> None:
+    """A lost image that fails to build again leaves its stack out, until that build succeeds or the stack has new sources."""
+    if is_rollback():
+        return builds.provide(stacks)
+    is_recovering = REBUILDING.exists() and "WINDLASS_STEP" in os.environ
+    optional = [stack for stack in stacks if is_recovering or _build_failure(stack)]
+    builds.provide([stack for stack in stacks if stack not in optional])
+    for stack in filter(_images, stacks):
+        try:
+            builds.provide([stack] if stack in optional else [])
+        except StepError as error:
+            records.put(UNBUILT, stack.name, json.dumps([_images(stack), str(error)]), stack.name)
+        else:
+            records.drop(UNBUILT, stack.name)
+
+
+def built(stacks: list[Stack]) -> list[Stack]:
+    return [stack for stack in stacks if not _build_failure(stack)]
+
+
+def require_started(stacks: list[Stack]) -> None:
+    """After a deferred deployment. The gates would take minutes to fail, and could not say why."""
+    here = node().name
+    for stack in stacks:
+        if failure := _build_failure(stack):
+            raise StepError(failure)
+        mounts = [mount for service in stack.services if service.may_run_here for mount in service.local_data]
+        if mounts and not os.path.exists(spec.data_marker(stack.name)):
+            names = sorted({mount.source if mount.type == "volume" else "NAME" for mount in mounts})
+            restores = " and ".join(f"`windlass backup restore volume/{name}`" for name in names)
+            moved = f"`windlass run stacks moved {stack.name}`"
+            advice = f"Run {restores}, then {moved}."
+            if REBUILDING.exists():
+                advice = f"`windlass node replace {here}` restores it. If there is no backup, {moved} starts it empty."
+            raise StepError(f"{stack.name} waits for its data on the new {here}; cause: its volumes are empty. {advice}")

@@ -1,0 +1,254 @@
+//! Finds the volumes with uploads, and rewrites their stacks so that every node has them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use anyhow::{Context as _, Result, ensure};
+use serde::Deserialize;
+use serde_json::Value;
+use windlass_adapters::node::SshTarget;
+use windlass_model::model::Model;
+use windlass_model::model::compose_syntax::is_backend;
+use windlass_report::report::message::Text;
+
+use crate::app::placement::stack;
+use crate::checkout::Checkout;
+use crate::setup::change::RepoChange;
+use crate::setup::login::Login;
+use crate::setup::yaml_edit;
+
+const SURVEY: &str = "if [ -x /usr/local/sbin/windlass-stacks ]; then /usr/local/sbin/windlass-stacks volumes; else echo '{}'; fi";
+const PIN: &str = "x-node";
+
+/// What a node reports of a local volume that its release uses.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum VolumeContent {
+    Uploads,
+    Database,
+    Unknown,
+}
+
+pub(super) struct SharedVolume {
+    pub(super) stack: String,
+    file: String,
+    key: String,
+}
+
+impl fmt::Display for SharedVolume {
+    /// Its name in Docker and in the backups.
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}_{}", self.stack, self.key)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct UploadPlan {
+    pub(super) shared: Vec<SharedVolume>,
+    /// Shared in the definitions, but still local on a node.
+    pub(super) unmoved: Vec<SharedVolume>,
+    kept: Vec<(SharedVolume, VolumeContent)>,
+}
+
+impl UploadPlan {
+    pub(super) fn read(session: &Checkout, change: &RepoChange, chosen: &[String]) -> Result<Self> {
+        let (model, mut plan) = (change.model()?, Self::default());
+        let contents = survey(session, &model)?;
+        for (name, stack) in model.definitions.get("stacks").into_iter().flatten() {
+            let declared =
+                yaml_edit::get(&change.text(&stack.file)?, &["volumes"]).unwrap_or_default();
+            for (key, settings) in declared.as_object().into_iter().flatten() {
+                let volume = SharedVolume {
+                    stack: name.to_string(),
+                    file: stack.file.to_string(),
+                    key: key.clone(),
+                };
+                let is_plain = ["name", "external", "driver_opts"]
+                    .iter()
+                    .all(|key| settings[key].is_null());
+                match contents.get(&volume.to_string()).filter(|_| is_plain) {
+                    None => {}
+                    Some(_) if settings["x-shared"] == true => plan.unmoved.push(volume),
+                    Some(VolumeContent::Uploads) => plan.shared.push(volume),
+                    Some(VolumeContent::Unknown) if chosen.contains(&volume.to_string()) => {
+                        plan.shared.push(volume)
+                    }
+                    Some(content) => plan.kept.push((volume, *content)),
+                }
+            }
+        }
+        for name in chosen {
+            let is_planned = plan.shared.iter().any(|volume| volume.to_string() == *name);
+            ensure!(
+                is_planned || is_shared(&model, name),
+                "{name} cannot be shared: --share takes STACK_VOLUME of a deployed volume that has no database, `name` or `driver_opts`"
+            );
+        }
+        Ok(plan)
+    }
+
+    pub(super) fn notes(&self) -> Vec<Text> {
+        let moved = self.unmoved.iter().chain(&self.shared).map(|volume| {
+            format!("{volume} moves to shared storage, so that every node can run its services. {} is down from the last copy until its roll.", volume.stack)
+        });
+        let kept = self.kept.iter().map(|(volume, content)| match content {
+            VolumeContent::Database => format!("{volume} stays on one node, because it has a database."),
+            _ => format!("{volume} stays on one node. If several containers can use its files at once, add `--share {volume}`."),
+        });
+        moved.chain(kept).map(|note| Text::told(&note)).collect()
+    }
+}
+
+/// By Docker's names.
+fn survey(session: &Checkout, model: &Model) -> Result<BTreeMap<String, VolumeContent>> {
+    let mut contents = BTreeMap::new();
+    for (name, target) in SshTarget::all(model) {
+        if model
+            .nodes
+            .get(&name)
+            .is_some_and(|node| node.has_role("swarm"))
+        {
+            let printed = Login::of_node(session, &target)?.as_root(SURVEY, &[]);
+            let printed = printed.with_context(|| format!("cannot list the volumes of {name}, which must be up and run this commit's components"))?;
+            contents.append(&mut serde_json::from_str(
+                printed.lines().last().unwrap_or_default(),
+            )?);
+        }
+    }
+    Ok(contents)
+}
+
+fn mounts(service: &Value) -> impl Iterator<Item = &Value> {
+    service["mounts"].as_array().into_iter().flatten()
+}
+
+fn source(mount: &Value) -> &str {
+    mount["source"].as_str().unwrap_or_default()
+}
+
+fn is_shared(model: &Model, volume: &str) -> bool {
+    crate::app::placement::services(model)
+        .flat_map(|(_, _, service)| mounts(service))
+        .any(|mount| mount["type"] == "shared" && source(mount).replace('/', "_") == volume)
+}
+
+/// The node of each pinned service that must stay there, once the volumes in `shared` are.
+fn remaining_pins<'s>(stack: &'s Value, shared: &[String]) -> BTreeMap<&'s str, &'s str> {
+    let is_moved = |mount: &Value| shared.iter().any(|name| name == source(mount));
+    let needs_node = |service: &Value| {
+        let is_server = service["image"].as_str().is_some_and(is_backend);
+        let has_files = mounts(service).any(|mount| {
+            !source(mount).is_empty() && mount["type"] != "shared" && !is_moved(mount)
+        });
+        has_files || is_server && service["kind"] == "published" || service["global"] == true
+    };
+    let services = || stack["services"].as_object().into_iter().flatten();
+    let users = || services().filter(|(_, service)| mounts(service).any(is_moved));
+    // Companions such as a cache were pinned only to stay beside the volumes' users.
+    let is_left = |node: &Value| {
+        let mut there = users()
+            .filter(|(_, service)| service["nodes"] == *node)
+            .peekable();
+        there.peek().is_some() && there.all(|(_, service)| !needs_node(service))
+    };
+    services()
+        .filter(|(_, service)| {
+            service["pinned"] == true && (needs_node(service) || !is_left(&service["nodes"]))
+        })
+        .filter_map(|(name, service)| Some((name.as_str(), service["nodes"][0].as_str()?)))
+        .collect()
+}
+
+/// Removes every pin, because services may inherit one, and writes those that remain.
+fn rewritten(text: &str, keys: &[&str], pins: &BTreeMap<&str, &str>) -> Result<String> {
+    let (document, mut text) = (
+        yaml_edit::get(text, &[]).unwrap_or_default(),
+        text.to_owned(),
+    );
+    let names = |map| {
+        Value::as_object(map)
+            .into_iter()
+            .flatten()
+            .map(|(name, _)| name.as_str())
+    };
+    let mut paths = vec![vec![PIN]];
+    paths.extend(names(&document).map(|anchor| vec![anchor, PIN]));
+    paths.extend(names(&document["services"]).map(|name| vec!["services", name, PIN]));
+    paths.extend(keys.iter().map(|key| vec!["volumes", key, PIN]));
+    for path in paths {
+        if yaml_edit::get(&text, &path).is_some() {
+            text = yaml_edit::unverified(&text, &path, None).unwrap_or(text);
+        }
+    }
+    for key in keys {
+        text = yaml_edit::set(&text, &["volumes", key, "x-shared"], "true")?;
+    }
+    for (name, node) in pins {
+        text = yaml_edit::set_inherited(&text, ["services", name, PIN], &yaml_edit::scalar(node))?;
+    }
+    Ok(text)
+}
+
+pub(super) fn share(change: &mut RepoChange, volumes: &[SharedVolume]) -> Result<()> {
+    let model = change.model()?;
+    let shared = Vec::from_iter(volumes.iter().map(ToString::to_string));
+    for (name, file) in
+        BTreeSet::from_iter(volumes.iter().map(|volume| (&volume.stack, &volume.file)))
+    {
+        let of_stack = volumes.iter().filter(|volume| volume.stack == *name);
+        let keys = Vec::from_iter(of_stack.map(|volume| volume.key.as_str()));
+        let pins = remaining_pins(stack(&model, name), &shared);
+        change.edit(file, |text| rewritten(text, &keys, &pins))?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_what_was_pinned_for_the_uploads_is_freed() {
+        let service = |image: &str, node: &str, volumes: &[&str]| {
+            let mounts = Vec::from_iter(
+                volumes
+                    .iter()
+                    .map(|name| json!({ "type": "volume", "source": name })),
+            );
+            json!({ "image": image, "nodes": [node], "pinned": true, "mounts": mounts })
+        };
+        for (of_web, expected) in [
+            (&["a_media"][..], "db gpu"),
+            (&["a_media", "a_sqlite"], "cache db gpu web"),
+        ] {
+            let stack = json!({ "services": {
+                "web": service("app", "vps1", of_web),
+                "cache": service("redis", "vps1", &[]),
+                "db": service("postgres", "vps1", &["a_data"]),
+                "gpu": service("app", "vps2", &[]),
+            } });
+            let pins = remaining_pins(&stack, &["a_media".to_owned()]);
+            assert_eq!(Vec::from_iter(pins.into_keys()).join(" "), expected);
+        }
+    }
+
+    #[test]
+    fn pins_are_found_wherever_they_are_written() {
+        for text in [
+            "x-node: vps1\nservices:\n  web: { image: a }\n  db: { image: b }\nvolumes:\n  media:\n",
+            "x-app: &app\n  image: a\n  x-node: vps1\nservices:\n  web:\n    <<: *app\n  db: { image: b }\nvolumes: { media: {} }\n",
+            "services:\n  web:\n    x-node: vps1\n    image: a\n  db: { image: b, x-node: vps1 }\nvolumes:\n  media: { x-node: vps1 }\n",
+        ] {
+            let edited = rewritten(text, &["media"], &BTreeMap::from([("db", "vps1")])).unwrap();
+            let document = yaml_edit::get(&edited, &[]).unwrap();
+            assert_eq!(edited.matches(PIN).count(), 1, "{edited}");
+            assert_eq!(document["services"]["db"][PIN], "vps1");
+            assert_eq!(
+                document["volumes"],
+                json!({ "media": { "x-shared": true } })
+            );
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! Deploys through the worker, for commands that chain several commits.
+
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result};
+
+use super::git_remote::{current_branch, push, remote};
+use crate::Exit;
+use crate::checkout::Checkout;
+use crate::setup::git;
+
+/// The command line implements it, because each method shows progress.
+pub trait WorkerRolls {
+    /// Does what `windlass status --wait` does.
+    fn follow(&self) -> Result<ExitCode>;
+
+    /// The same after `windlass retry`.
+    fn retry(&self) -> Result<ExitCode>;
+
+    /// Runs the due membership steps and deferred actions, without the worker's pause after a failure.
+    fn settle(&self) -> Result<Exit>;
+}
+
+pub(crate) struct PushedCommit {
+    pub(crate) is_live: bool,
+    /// An earlier command pushed it, so the cause of its failure may be gone.
+    pub(crate) is_repeated: bool,
+}
+
+pub(crate) fn push_and_follow(session: &Checkout, rolls: &dyn WorkerRolls) -> Result<PushedCommit> {
+    let repo = session.repo();
+    let pushed = format!("refs/remotes/{}/{}", remote(repo), current_branch(repo)?);
+    let is_repeated = git::run(repo, &["merge-base", "--is-ancestor", "HEAD", &pushed]).is_ok();
+    push(repo).context("cannot push. If the branch has moved, run `git pull --rebase`")?;
+    Ok(PushedCommit {
+        is_live: rolls.follow()? == ExitCode::SUCCESS,
+        is_repeated,
+    })
+}
