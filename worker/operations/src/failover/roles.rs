@@ -19,7 +19,7 @@ const SWARM: &str = "swarm";
 const MEMBERS: usize = 3;
 /// The idle memory of each role in MiB. docs/sizing.md has the method.
 const MEMORY: [(&str, u32); 7] = [
-    ("dns-failover", 30),
+    ("dns-failover", 50),
     ("galera", 150),
     ("gluster", 100),
     ("postgresql", 150),
@@ -158,4 +158,74 @@ fn has_role(model: &Model, name: &NodeName, role: &str) -> bool {
         .nodes
         .get(name)
         .is_some_and(|node| node.has_role(role))
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+
+    use super::*;
+    use crate::checkout_files::FILES;
+    use crate::setup::yaml_edit;
+
+    /// For the starter's nodes, with these further roles.
+    fn planned(roles: [&str; 4], shares_uploads: bool) -> String {
+        let read = |path: &str| {
+            FILES
+                .starter
+                .get_file(path)
+                .unwrap()
+                .contents_utf8()
+                .unwrap()
+                .to_owned()
+        };
+        let mut files = vec![("cluster.yaml".to_owned(), read("cluster.yaml"))];
+        for (node, roles) in ["vps1", "vps2", "vps3", "homelab"].into_iter().zip(roles) {
+            let path = format!("nodes/{node}.yaml");
+            let add = |text: String, role| yaml_edit::append(&text, &["roles"], role).unwrap();
+            files.push((
+                path.clone(),
+                roles.split_whitespace().fold(read(&path), add),
+            ));
+        }
+        let mut snapshot = Snapshot::default();
+        for (path, text) in files {
+            snapshot
+                .entries
+                .insert(path, SnapshotEntry::File(text.as_bytes().into()));
+        }
+        let model = windlass_model::model::load_partly(&snapshot).unwrap();
+        let mut plan = RolePlan::new(&model).unwrap();
+        plan.add_storage(&model, shares_uploads, true);
+        let all = plan.added.into_iter().chain([("worker", plan.new_workers)]);
+        let lines = all
+            .filter(|(_, nodes)| !nodes.is_empty())
+            .map(|(role, nodes)| {
+                format!(
+                    "{role} {}",
+                    Vec::from_iter(nodes.iter().map(NodeName::as_str)).join(" ")
+                )
+            });
+        Vec::from_iter(lines).join(", ")
+    }
+
+    #[test]
+    fn each_role_grows_only_to_what_it_needs() {
+        assert_eq!(
+            planned(
+                ["swarm galera windlass-worker backup-store", "", "", ""],
+                true
+            ),
+            "backup-store homelab, galera vps2 vps3, gluster vps1 vps2 vps3, rabbitmq vps1 vps2 vps3, swarm vps2 vps3, worker vps2 vps3"
+        );
+        assert_eq!(
+            planned(
+                ["postgresql", "postgresql", "etcd", "windlass-worker"],
+                false
+            ),
+            "backup-store homelab vps3, rabbitmq homelab vps1 vps2, worker vps1 vps2"
+        );
+        let complete = "swarm gluster rabbitmq windlass-worker backup-store";
+        assert_eq!(planned([complete, complete, complete, ""], true), "");
+    }
 }
