@@ -876,7 +876,7 @@ suites:
   - name: app-add
     tests:
       - "windlass::integration definitions::app::"
-    inputs: [worker/operations/src/app/, worker/operations/src/backup/, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
+    inputs: [worker/operations/src/app/, worker/operations/src/backup/, worker/report/src/health/backup_layout.rs, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
 
   - name: definitions
     image: core

@@ -109,10 +109,11 @@ fn healthy(owner: &mut Owner) -> Result<()> {
     let short = owner.worker.status(&[])?.ended(0);
     eprintln!("status took {:?}", start.elapsed());
     short
-        .names(&["Checked ", "1.4 healthy"])
+        .names(&["Checked ", "1.4 healthy", "vps1 is the only node."])
         .hides("HTTP answers");
     let full = owner.worker.status(&["--full"])?.ended(0);
-    full.names(&["HTTP answers"]).hides("Checked ");
+    full.names(&["HTTP answers", "vps1 is the only node."])
+        .hides("Checked ");
     let json = owner
         .worker
         .status(&["--format", "json"])?
@@ -120,6 +121,7 @@ fn healthy(owner: &mut Owner) -> Result<()> {
         .json()?;
     ensure!(json["applications"]["shop"]["vps1"]["health"] == "healthy");
     let page = owner.look("/", "healthy")?;
+    ensure!(page.contains("is the only node."), "{page}");
     ensure!(
         owner.browser.text("h2") == "Applications" && page.contains("fully up 100%"),
         "{page}"

@@ -251,7 +251,7 @@ watch:
 
 tasks:
   logs:
-    description: Show the output of a stack on all nodes. After `--` it takes `--follow`, `--tail N`, or `--failed` for the last failed start or job.
+    description: Show the output of a stack on all nodes. After `--` it takes `--follow`, `--tail N`, `--failed` for the last failed start or job, or `--build TAG` for a build.
     args: &selection
       stack: &stack { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: shop, required: true }
       service: { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: web }

@@ -9,7 +9,7 @@ use windlass_model::ids::NodeName;
 use windlass_operations::console::Console as _;
 use windlass_operations::drill;
 use windlass_render::component;
-use windlass_report::health::drill::{DrillOutcome, SinglePoint};
+use windlass_report::health::drill::{DrillOutcome, NodeRisks};
 
 use super::Exit;
 use super::session::Session;
@@ -45,14 +45,8 @@ pub(super) async fn run(session: &Session<'_>, args: &DrillArgs) -> Result<Exit>
         ensure!(model.nodes.contains_key(node), "no node is named {node}");
     }
     let Some(node) = only.filter(|_| !args.plan) else {
-        let points: Vec<SinglePoint> = model
-            .in_order()
-            .filter(|(node, _)| only.is_none_or(|only| only == *node))
-            .flat_map(|(node, _)| SinglePoint::all(&model, &components, node))
-            .collect();
-        output.result(&points, || {
-            SinglePoint::text(&points, only, &output.layout())
-        })?;
+        let risks = NodeRisks::of(&model, &components, only);
+        output.result(&risks.points, || risks.text(&output.layout()))?;
         if !output.is_json() {
             let values = Box::pin(drill::current_values(session, &model, &components)).await?;
             let lines: String = values

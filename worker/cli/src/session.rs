@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use windlass_adapters::check::{Checker, Sandbox, SandboxLimits};
+use windlass_adapters::node::Nodes;
 use windlass_engine::outcome::Outcome;
 use windlass_model::finding::Findings;
 use windlass_model::model::Model;
@@ -14,6 +15,7 @@ use windlass_operations::console::Console as _;
 use windlass_render::check::by_hand;
 use windlass_report::report::check;
 use windlass_report::report::message::Message;
+use windlass_service::overview::pushed_keys;
 use windlass_service::pipeline::prepare::{self, PreparedCommit};
 
 use super::Exit;
@@ -25,6 +27,8 @@ use super::worker_checkout::WorkerCheckout;
 pub(super) struct Session<'a> {
     checkout: Checkout,
     global: &'a Global,
+    /// With a worker's mirror: a later commit than the one in use.
+    pushed: Option<&'a str>,
     pub(super) output: &'a Output,
 }
 
@@ -47,7 +51,16 @@ impl<'a> Session<'a> {
             worker_state: Some(worker.state.clone()),
             ..paths(&worker.global)
         };
-        Self::with_paths(&worker.global, output, paths)
+        Self {
+            pushed: worker.pushed.as_deref(),
+            ..Self::with_paths(&worker.global, output, paths)
+        }
+    }
+
+    /// Connections for a health check, which changes nothing.
+    pub(super) fn nodes_to_check(&self, model: &Model) -> anyhow::Result<Arc<Nodes>> {
+        let pushed = self.pushed.and_then(|commit| self.defined(commit));
+        self.nodes(&pushed_keys::added(model, pushed.as_deref()))
     }
 
     /// Renders as a worker does: certificates that the folder lacks are pending, not missing.
@@ -61,6 +74,7 @@ impl<'a> Session<'a> {
         Self {
             checkout: Checkout::new(paths, Arc::new(output.clone())),
             global,
+            pushed: None,
             output,
         }
     }

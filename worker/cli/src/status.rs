@@ -11,13 +11,14 @@ use windlass_engine::members::Standing;
 use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
 use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_engine::stored::RollingTaskView as _;
-use windlass_model::model::{Drift, Model};
+use windlass_model::model::{self, Drift, Model};
 use windlass_operations::backup::coverage;
 use windlass_operations::console::Console as _;
 use windlass_operations::examples;
 use windlass_operations::held::{correction, held_commit, rolled_commit, rolled_model};
 use windlass_operations::runtime::runtime;
 use windlass_render::component;
+use windlass_report::health::drill::NodeRisks;
 use windlass_report::health::{
     HealthFacts, HealthGrid, HealthReport, HealthTopology, StatusTables, published_hosts,
 };
@@ -107,7 +108,7 @@ pub(super) async fn run(
     let Some((model, best)) = session.known_nodes()? else {
         return Ok(Exit::Findings);
     };
-    let (nodes, prober) = (session.nodes(&model)?, session.prober()?);
+    let (nodes, prober) = (session.nodes_to_check(&model)?, session.prober()?);
     let (given, reachable) = (session.given(), session.without_examples(&model));
     let (observed, certificates) = tokio::join!(
         session.observe(&nodes, &model),
@@ -117,10 +118,7 @@ pub(super) async fn run(
         nodes: &*nodes,
         prober: &prober,
     };
-    if let Some(task) = observed.rolling_task().map(report::escape::clean) {
-        let text = format!("The rolling task {task} is in progress, so a node may be down.");
-        session.output.note(&text);
-    }
+    mention_rolling_task(session, &observed);
     let health = check_health(session, probes, reachable, &observed).await?;
     let alerts = HealthReport::of(&health).into_alerts();
     let listed = alerts.iter().map(|alert| StatusAlert {
@@ -153,7 +151,9 @@ pub(super) async fn run(
     session.output.result(&status, || {
         text(session, args, &messages, &facts, &status, &health)
     })?;
-    mention_backups(session, rolled_commit(session, &status.observed).as_deref());
+    let rolled = rolled_commit(session, &status.observed);
+    mention_single_points(session, rolled.as_deref());
+    mention_backups(session, rolled.as_deref());
     mention_outdated(session, files)?;
     let has_trouble = messages
         .iter()
@@ -223,6 +223,25 @@ fn mention_backups(session: &Session<'_>, rolled: Option<&str>) {
         && let Some(line) = coverage::line(&snapshot)
     {
         output.text(&format!("\n{}", output.layout().paragraph(&line)));
+    }
+}
+
+/// Goes by the same commit as `mention_backups`.
+fn mention_single_points(session: &Session<'_>, rolled: Option<&str>) {
+    let output = session.output;
+    if !output.is_json()
+        && let Ok(snapshot) = session.snapshot(rolled).or_else(|_| session.snapshot(None))
+        && let Some(model) = model::load(&snapshot).model
+        && let Some(line) = NodeRisks::of(&model, &component::load(&snapshot).0, None).line()
+    {
+        output.text(&format!("\n{}", output.layout().paragraph(&line)));
+    }
+}
+
+fn mention_rolling_task(session: &Session<'_>, observed: &Observed) {
+    if let Some(task) = observed.rolling_task().map(report::escape::clean) {
+        let text = format!("The rolling task {task} is in progress, so a node may be down.");
+        session.output.note(&text);
     }
 }
 

@@ -21,15 +21,21 @@ use windlass_operations::runtime::runtime;
 use windlass_service::config::{ClusterConfig, Config, SERVICE_CONFIG};
 use windlass_service::daemon::certificates::directories;
 use windlass_service::daemon::operator_requests::open_store;
+use windlass_service::overview::pushed_keys::is_planned_push;
 
 use super::options::Global;
 use super::output::Output;
 use super::worker;
 
+/// Among so many reports the newest push is looked for.
+const LOOK_BACK: u32 = 20;
+
 pub(super) struct WorkerCheckout {
     pub(super) global: Global,
     pub(super) directories: Directories,
     pub(super) state: PathBuf,
+    /// The newest commit that was planned, unless it is the one in use.
+    pub(super) pushed: Option<String>,
     _repository: TempDir,
 }
 
@@ -70,7 +76,7 @@ impl WorkerCheckout {
             become_worker(path, &config.state)?;
         }
         let cluster = cluster(&config)?;
-        let commit = runtime()?.block_on(commit(&config, cluster, purpose))?;
+        let (commit, pushed) = runtime()?.block_on(commits(&config, cluster, purpose))?;
         let repository = tempfile::Builder::new().prefix("windlass-").tempdir()?;
         let mirror = config.state.join(format!("{}.git", cluster.name));
         checkout::borrow(repository.path(), &mirror, &commit)?;
@@ -96,6 +102,7 @@ impl WorkerCheckout {
             global,
             directories: directories(&config, cluster),
             state: config.state.clone(),
+            pushed: pushed.filter(|pushed| *pushed != commit),
             _repository: repository,
         })
     }
@@ -167,14 +174,20 @@ pub(super) fn cluster(config: &Config) -> anyhow::Result<&ClusterConfig> {
     }
 }
 
-async fn commit(
+/// The commit to use, and the newest one that was planned.
+async fn commits(
     config: &Config,
     cluster: &ClusterConfig,
     purpose: MirrorUse,
-) -> anyhow::Result<String> {
+) -> anyhow::Result<(String, Option<String>)> {
     let store = open_store(config)?;
     let rolled = store.cluster(&cluster.name).await?.rolled;
-    let latest = store.reports(Some(&cluster.name), 1).await?.pop();
+    let reports = store.reports(Some(&cluster.name), LOOK_BACK).await?;
+    let pushed = reports
+        .iter()
+        .find(|report| is_planned_push(report))
+        .map(|report| report.commit.clone());
+    let latest = reports.into_iter().next();
     // A commit with a bundle has passed the signature check.
     let newer = latest.filter(|report| {
         report.bundle.is_some()
@@ -186,7 +199,8 @@ async fn commit(
             }
     });
     let commit = newer.map(|report| report.commit).or(rolled);
-    commit.context("the worker has not rolled out a commit yet")
+    let commit = commit.context("the worker has not rolled out a commit yet")?;
+    Ok((commit, pushed))
 }
 
 /// Whether the commit takes something over, and nothing else is against it.

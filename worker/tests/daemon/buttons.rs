@@ -225,3 +225,32 @@ async fn waiting_lists_the_open_requests_with_their_verdicts_as_text() {
     assert!(row(">#17").unwrap().contains("not checked yet"));
     assert_eq!(row(">#18"), None);
 }
+
+#[test]
+fn releases_are_listed_and_their_build_logs_need_a_sign_in() {
+    let world = world();
+    fs::create_dir_all(world.path("work/stacks/shop")).unwrap();
+    fs::write(world.path("work/stacks/shop/compose.yaml"), "services: {}").unwrap();
+    let (commit, _) = world.push("Release <b>shop");
+    let _worker = world.start();
+    world.wait_for_report_of(&commit);
+    let get = |path: &str| {
+        curl(
+            &world,
+            &format!("/clusters/example/applications/{path}"),
+            &[],
+        )
+    };
+    let (status, page) = get("shop/releases");
+    assert_eq!(status, 200, "{page}");
+    for words in [&commit[..7], "Release &lt;b&gt;shop", ">refused<"] {
+        assert!(page.contains(words), "{words}: {page}");
+    }
+    assert_eq!(get("wiki/releases").0, 404);
+    assert_eq!(get("No%20name/releases").0, 404);
+    let (status, page) = get("shop/builds/0123abcd");
+    assert!(status == 403 && page.contains("Build log of"), "{page}");
+    assert_eq!(get("shop/logs").0, 403);
+    sign_in(&world);
+    assert_eq!(get("shop/builds/0123abcd").0, 404);
+}

@@ -9,6 +9,8 @@ backup_on_one_node_and_then_off_site() {
     add acme/shop:1 --port 80 --database --volume uploads:/uploads
     enable_backups
     said 'The only backup of galera and stack/shop is on the same machine'
+    windlass drill --plan
+    said 'The only copy and all backups of shop_uploads are on vps1.'
     has nodes/vps1.yaml 'galera, backup-store]   # rented in May'
     enable_backups --offsite /mnt/disk
     said 'unless the off-site path'

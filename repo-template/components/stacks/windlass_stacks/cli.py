@@ -20,7 +20,7 @@ from .handover import addresses, drain, instances
 from .keep import keep, sharing
 from .move import move
 from .roll import deploy, manual, new_machine, pauses
-from .status import crashes, queries, status
+from .status import crashes, logs, queries, status
 from .status.socket import serve as serve_status
 from .storage import consent
 from .swarm import jobs
@@ -55,6 +55,7 @@ def _parser() -> argparse.ArgumentParser:
     of_stack["logs"].add_argument("-n", "--tail", type=int, default=100)
     of_stack["logs"].add_argument("-f", "--follow", action="store_true")
     of_stack["logs"].add_argument("--failed", action="store_true", help="the last failed start or job")
+    of_stack["logs"].add_argument("--build", metavar="TAG", help="the build of the image with this tag")
     of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
     of_stack["job"].add_argument("--timer", action="store_true")
     for verb in ("database-plan", "database-input", "database-step"):
@@ -76,6 +77,8 @@ def _run(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "status":
             return status.show(load(arguments.stack), arguments.local, lock.is_held())
+        case "logs" if arguments.build is not None:
+            print(logs.of_build(arguments.stack, arguments.build))
         case "logs" if arguments.failed:
             queries.show_failures(arguments.stack, arguments.service)
         case "logs":

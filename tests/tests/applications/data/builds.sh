@@ -86,6 +86,10 @@ for node in vps2 vps3; do [[ $(built $node) == *"$(built vps1)"* ]] || fail "$no
 is $'hello\n11\n1000\n2000' inside vps3 cms_web '/own/bin/hello; cat /length /score; ls /own/many | wc -l; ls /own/*.md 2>/dev/null'
 is "$(md5sum <"$app/grüne wiese.png")" inside vps3 cms_worker 'cat /own/*.png | md5sum'
 is $'from git\nlink\nrun' inside vps2 cms_tool '/tool/link; ls /tool'
+for tag in $(built vps2 | cut -d ' ' -f 1); do
+    shows windlass run stacks logs cms -- --build "$tag"
+    names 'COPY . /' 'Built on vps'
+done
 # The agent has not taken the sources for secrets.
 is '' on vps1 'find /var/lib/windlass/releases -maxdepth 2 -name secrets -size +20k'
 # Its gateway was 172.17.0.1, the bridge that the container firewall filters.

@@ -7,6 +7,7 @@ pub mod checkout;
 mod conflict;
 mod credit;
 pub mod earlier_files;
+pub mod folder_versions;
 mod known_hosts;
 pub mod libgit2;
 pub mod merge;

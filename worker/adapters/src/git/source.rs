@@ -15,6 +15,7 @@ use windlass_model::snapshot::Snapshot;
 use super::GitError;
 use super::credit::{self, Credited};
 use super::earlier_files::{self, EarlierFiles};
+use super::folder_versions::{self, FolderVersions};
 use super::merge::Merged;
 use super::mirror::{BranchMove, Mirror};
 
@@ -149,6 +150,15 @@ impl GitSource {
         self.with_mirror(|mirror| Ok(mirror.last_fetched()))
             .await
             .ok()?
+    }
+
+    pub async fn folder_versions(
+        &self,
+        commits: Vec<String>,
+        folder: String,
+    ) -> Result<FolderVersions, GitError> {
+        self.with_mirror(move |mirror| folder_versions::of(mirror, commits, &folder))
+            .await
     }
 
     pub async fn credits(&self, commits: Vec<String>) -> Result<Vec<Credited>, GitError> {

@@ -8,7 +8,7 @@ mod sampling;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use jiff::Timestamp;
 use tokio::sync::Mutex;
 use windlass_adapters::node::{SshTarget, SshTargetExt as _};
@@ -16,8 +16,8 @@ use windlass_engine::members::Machines;
 use windlass_engine::plan::rolling_task::TurnConditions;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_render::component::{Components, FolderExt as _};
-use windlass_report::health::drill::{DrillReport, SinglePoint};
+use windlass_render::component::{self, Components, FolderExt as _};
+use windlass_report::health::drill::{DrillReport, NodeRisks};
 use windlass_report::health::{HealthTopology, value_summaries};
 use windlass_report::report::message::Text;
 use windlass_service::health::{HealthCheck, query_nodes};
@@ -30,6 +30,16 @@ use super::checkout::Checkout;
 use super::held::rolled_model;
 use super::task::cancel_on_signals;
 use procedure::{DrillConsole, DrillProcedure};
+
+/// What depends on one node in the checkout's definitions, as `drill --plan` prints it.
+pub(crate) fn single_points(session: &Checkout) -> Result<String> {
+    let model = session
+        .load()?
+        .model
+        .context("the definitions have errors: run `windlass check`")?;
+    let (components, _) = component::load(&*session.snapshot(None)?);
+    Ok(NodeRisks::of(&model, &components, None).text(&session.console().layout()))
+}
 
 /// What the definitions cannot tell, such as which member is the primary. It connects to the nodes
 /// only if a component has such a value.
@@ -86,9 +96,8 @@ pub async fn run(
         );
     }
     let rolled = rolled.as_deref().unwrap_or(model);
-    let points = SinglePoint::all(rolled, components, node);
-    let listed = SinglePoint::text(&points, Some(node), &output.layout_of_errors());
-    output.error(&listed);
+    let risks = NodeRisks::of(rolled, components, Some(node));
+    output.error(&risks.text(&output.layout_of_errors()));
     let conditions = &TurnConditions::new(model, components);
     let wanted = Wanted::new(model, components, Timestamp::UNIX_EPOCH);
     let logins = SshTarget::logins(&SshTarget::all(model));
@@ -124,7 +133,7 @@ pub async fn run(
     let seconds = duration.as_secs();
     let question = format!("Real requests may fail. Isolate {node} for {seconds} s?");
     let question = (!yes).then_some(question);
-    let mut report = DrillReport::new(node.clone(), points);
+    let mut report = DrillReport::new(node.clone(), risks.points);
     cancel_on_signals(session)?;
     if let Err(refusal) = Box::pin(procedure.run(question, &mut report)).await {
         report.problems = format!("{refusal:#}").lines().map(str::to_owned).collect();

@@ -5,6 +5,7 @@ mod advice;
 #[cfg(test)]
 mod advice_tests;
 mod availability;
+pub mod backup_layout;
 mod causes;
 #[cfg(test)]
 mod database_tests;

@@ -53,7 +53,8 @@ pub fn with_alerts(facts: &ClusterFacts, alerts: &[Alert]) -> Vec<Message> {
     let mut rest = facts.clone();
     rest.sites = SiteHealth::default();
     let nodes = compose(&rest, false);
-    let place = if facts.observed.states().any(is_stuck) {
+    let is_cause = shows_rollback(&facts.observed) && has_empty_node(&facts.observed);
+    let place = if is_cause || facts.observed.states().any(is_stuck) {
         0
     } else {
         all.iter()
@@ -62,6 +63,12 @@ pub fn with_alerts(facts: &ClusterFacts, alerts: &[Alert]) -> Vec<Message> {
     };
     all.insert(place, nodes);
     all
+}
+
+/// Whether a node has no release, as a replaced machine. What fails for lack of it needs a roll that
+/// succeeds, so a rollback is then reported first.
+pub fn has_empty_node(observed: &Observed) -> bool {
+    observed.states().any(|state| state.current.is_none())
 }
 
 /// Whether the nodes' last roll was rolled back.

@@ -34,6 +34,7 @@ use super::rolled_commit::{LoadedCommit, RolledCommit};
 use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::health::{HealthCheck, hand_changes, node_system, probe_visitors};
 use crate::members::Wanted;
+use crate::overview::pushed_keys;
 use crate::periodic::PeriodicTask;
 use crate::roll::cluster_survey::{
     CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyCacheExt as _, SurveyFault,
@@ -78,6 +79,8 @@ pub(super) struct HealthMonitor {
 /// What a commit says about the nodes, with connections that stay between checks.
 struct Definitions {
     commit: String,
+    /// The later commit whose host keys the connections accept too.
+    pushed: Option<String>,
     topology: Arc<HealthTopology>,
     wanted: Option<Wanted>,
     nodes: Arc<Nodes>,
@@ -334,11 +337,15 @@ impl HealthMonitor {
 
     /// A commit that cannot be read yet leaves the earlier one in place.
     async fn define(&mut self) -> anyhow::Result<()> {
-        let known = self.defined.as_ref().map(|defined| defined.commit.as_str());
+        let known = self
+            .defined
+            .as_ref()
+            .map(|it| (it.commit.as_str(), it.pushed.as_deref()));
+        let pushed = self.history.pushed();
         let Some(commit) = self
             .history
             .defining()
-            .filter(|commit| Some(*commit) != known)
+            .filter(|commit| Some((*commit, pushed)) != known)
         else {
             return Ok(());
         };
@@ -363,7 +370,12 @@ impl HealthMonitor {
             Some((HealthTopology::new(model, &components, logins), wanted))
         });
         if let Some((topology, wanted)) = loading.await? {
-            let nodes = reconciler.roller.fleet.nodes(&topology.model);
+            let newer = match pushed {
+                Some(pushed) => Box::pin(reconciler.pipeline.defined(pushed)).await,
+                None => None,
+            };
+            let trusted = pushed_keys::added(&topology.model, newer.as_deref());
+            let nodes = reconciler.roller.fleet.nodes(&trusted);
             let nodes = Arc::new(nodes.context("cannot set up ssh")?);
             self.surveys
                 .change_with_details(&reconciler.cluster, |_, details| {
@@ -371,6 +383,8 @@ impl HealthMonitor {
                 });
             self.defined = Some(Definitions {
                 commit: commit.to_owned(),
+                // The mirror may not have it yet, so the next check tries again.
+                pushed: newer.and(pushed).map(str::to_owned),
                 nodes,
                 topology: Arc::new(topology),
                 wanted,

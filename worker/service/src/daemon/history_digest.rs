@@ -14,6 +14,7 @@ use windlass_report::report::status::HeldCommit;
 use windlass_report::report::times::moment;
 
 use crate::overview::latest::touched;
+use crate::overview::pushed_keys::is_planned_push;
 use crate::roll::cluster_survey::CommitCredit;
 
 /// All that are kept.
@@ -32,6 +33,8 @@ pub(super) struct HistoryDigest {
     is_taken_back: bool,
     /// The latest commit that got as far as a plan.
     planned: Option<String>,
+    /// The same without rolls of earlier commits, as for a certificate.
+    pushed: Option<String>,
 }
 
 impl HistoryDigest {
@@ -64,6 +67,9 @@ impl HistoryDigest {
         if report.bundle.is_some() {
             self.planned = Some(report.commit.clone());
         }
+        if is_planned_push(&report) {
+            self.pushed = Some(report.commit.clone());
+        }
         let is_same = self
             .settled
             .as_ref()
@@ -92,6 +98,13 @@ impl HistoryDigest {
     pub(super) fn defining(&self) -> Option<&str> {
         let settled = self.settled.as_ref().map(|own| own.commit.as_str());
         settled.or(self.planned.as_deref())
+    }
+
+    /// A planned commit that is newer than the defining one.
+    pub(super) fn pushed(&self) -> Option<&str> {
+        self.pushed
+            .as_deref()
+            .filter(|commit| Some(*commit) != self.defining())
     }
 
     /// `None` where the nodes hold different commits on purpose: then each names its own.

@@ -12,6 +12,7 @@ use windlass_adapters::git::earlier_files::EarlierFiles;
 use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_model::model::{self, Model};
 use windlass_render::component::{self, Components};
+use windlass_report::health::drill::NodeRisks;
 use windlass_report::report::message::Text;
 
 use super::deploy_handler::{DeployHandler, RolledOut};
@@ -28,6 +29,7 @@ pub(super) struct LoadedCommit {
     /// `None` if this program cannot parse the definitions.
     pub(super) model: Option<Arc<Model>>,
     code: Arc<BTreeMap<String, Text>>,
+    single_points: Option<Arc<Text>>,
     pub(super) components: Arc<Components>,
     /// When this worker last saw a roll or sweep of it succeed. The epoch until then, because
     /// another worker may have rolled out a later commit.
@@ -45,8 +47,13 @@ impl LoadedCommit {
         let snapshot = deployer.reconciler.pipeline.source.snapshot(&id).await?;
         let loading = tokio::task::spawn_blocking(move || {
             let model = model::load(&snapshot).model;
+            let (components, _) = component::load(&snapshot);
+            let line = model
+                .as_ref()
+                .and_then(|model| NodeRisks::of(model, &components, None).line());
             Self {
                 id,
+                single_points: line.map(Arc::new),
                 code: Arc::new(
                     model
                         .iter()
@@ -54,7 +61,7 @@ impl LoadedCommit {
                         .collect(),
                 ),
                 model,
-                components: Arc::new(component::load(&snapshot).0),
+                components: Arc::new(components),
                 confirmed: Timestamp::UNIX_EPOCH,
             }
         });
@@ -111,7 +118,8 @@ impl PeriodicTask for RolledCommitTask {
         self.left_out = left_out;
         let surveys = reconciler.roller.live.surveys();
         surveys.change_with_details(&reconciler.cluster, |_, details| {
-            details.code = Arc::clone(&commit.code)
+            details.code = Arc::clone(&commit.code);
+            details.single_points.clone_from(&commit.single_points);
         });
         self.sender.send_replace(Some(commit));
         Ok(INTERVAL)

@@ -81,9 +81,12 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
         .min_by_key(|own| StateMark::of_alert(own));
     // A roll may be what mends the rest.
     let is_first = |own: &&Alert| !known.is_busy() || StateMark::of_alert(own) == StateMark::Stop;
-    let alert = worst.filter(is_first);
+    let alert = blocking_rollback(overview).or_else(|| worst.filter(is_first));
     let (mark, message) = match (alert, &known.rolling) {
-        (Some(own), _) => (StateMark::of_alert(own), own.message.clone()),
+        (Some(own), _) => (
+            StateMark::of_alert(worst.unwrap_or(own)),
+            own.message.clone(),
+        ),
         (None, Some(trace)) => {
             let (mark, mut message) = rolling(trace);
             message
@@ -104,6 +107,22 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
         message,
         alert,
     }
+}
+
+/// The latest roll's rollback, if it has left a node without a release and no node is stuck.
+fn blocking_rollback(overview: &ClusterOverview) -> Option<&Alert> {
+    let known = &overview.known;
+    let of_kind = |kind| {
+        overview
+            .alerts
+            .firing()
+            .filter(move |it| it.key.kind == kind)
+    };
+    let latest = known.latest.as_ref()?.id;
+    let blocks = !known.is_busy()
+        && status::has_empty_node(&known.fresh_nodes()?.facts.observed)
+        && of_kind(AlertKind::Stuck).next().is_none();
+    of_kind(AlertKind::RolledBack).find(|alert| blocks && alert.report == Some(latest))
 }
 
 pub(crate) fn rolling(trace: &RollTrace) -> (StateMark, Message) {

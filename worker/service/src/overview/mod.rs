@@ -12,6 +12,7 @@ mod of_nodes;
 pub(crate) mod of_reports;
 pub(crate) mod of_services;
 pub(crate) mod paths;
+pub mod pushed_keys;
 pub mod short_status;
 
 pub(crate) use gather::ClusterOverview;

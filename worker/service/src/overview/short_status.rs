@@ -63,7 +63,12 @@ impl ShortStatus {
         let mut blocks = vec![layout.message(&message)];
         blocks.extend(listed(&Vec::from_iter(others), layout));
         blocks.extend(tables.map(|tables| tables.short(layout)));
-        blocks.push(layout.paragraph(&age(known).into()));
+        let risks = known
+            .details
+            .single_points
+            .as_ref()
+            .map(|line| layout.paragraph(line));
+        blocks.push(risks.unwrap_or_default() + layout.paragraph(&age(known).into()).as_str());
         Some(Self {
             text: blocks.join("\n"),
             verdict,

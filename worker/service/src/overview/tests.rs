@@ -7,29 +7,33 @@ use jiff::{SignedDuration, Timestamp, Zoned};
 use serde_json::json;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::NodeObservation;
-use windlass_engine::outcome::{Outcome, StuckNode};
+use windlass_engine::outcome::{Outcome, RollFailure, StuckNode};
 use windlass_engine::plan::fixtures;
 use windlass_model::acme::served::ServedStatus;
 use windlass_model::codes::{Code, checks, plan};
 use windlass_model::finding::{Finding, Findings};
-use windlass_model::ids::NodeName;
-use windlass_model::model::Model;
+use windlass_model::ids::{Digest, NodeName};
+use windlass_model::model::{DefinedExt as _, Model};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::health::{
     AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, HealthTopology,
 };
+use windlass_report::report::alert::Alert;
 use windlass_report::report::alert::AlertKind::{
     self, BrokerAway, Certificate, NodeAway, Refused, RepositoryAway, Stuck,
 };
+use windlass_report::report::message::{Level, Message};
 use windlass_report::report::status::ClusterFacts;
 use windlass_report::report::terminal::Layout;
 
 use super::ClusterOverview;
 use super::compat::{ConcernKind, Overview};
+use super::headline::{StateMark, headline};
 use super::known::KnownCluster;
 use super::short_status::{ShortStatus, StatusVerdict};
 use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
+use crate::overview::pushed_keys;
 use crate::roll::cluster_survey::{
     ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyCacheExt as _, SurveyFault,
 };
@@ -308,10 +312,7 @@ fn a_rollback_under_way_comes_before_what_it_may_mend() {
     let overview = ClusterOverview::new(known);
     assert_eq!(overview.alerts.firing().count(), 1);
     assert_eq!(
-        super::headline::headline(&overview)
-            .message
-            .headline
-            .plain(),
+        headline(&overview).message.headline.plain(),
         "bbbbbbb is being rolled back; vps1 has its turn."
     );
 }
@@ -393,4 +394,74 @@ fn status_fails_for_a_fault_before_its_alert_opens() {
     let verdict = |fault| short(known(&[(fault, 1, 1)])).unwrap().verdict;
     assert_eq!(verdict(SurveyFault::Away(vps1())), StatusVerdict::Findings);
     assert_eq!(verdict(SurveyFault::Stuck(vps1())), StatusVerdict::Stuck);
+}
+
+#[test]
+fn single_points_add_a_line_and_change_no_verdict() {
+    let mut known = checked_ago(40);
+    let before = short(known.clone()).unwrap().text;
+    known.details.single_points = Some(Arc::new("One node.".into()));
+    let status = short(known).unwrap();
+    assert_eq!(status.text, before.replace("Checked", "One node.\nChecked"));
+    assert_eq!(status.verdict, StatusVerdict::Fine);
+}
+
+#[test]
+fn a_rollback_that_left_a_node_empty_comes_before_the_outage() {
+    let mut known = refused(checked_ago(1), plan::DRIFT, "push");
+    let failure = RollFailure {
+        node: vps1(),
+        step: "gates".to_owned(),
+        what: "shop".to_owned(),
+        message: "503".to_owned(),
+        log: Vec::new(),
+        attempts: Vec::new(),
+        causes: Vec::new(),
+    };
+    known.latest.as_mut().unwrap().outcome = Outcome::RolledBack {
+        failure,
+        nodes: vec![vps1()],
+        kept: Vec::new(),
+    };
+    let first = |known: &KnownCluster| {
+        let mut overview = ClusterOverview::new(known.clone());
+        let down = Message::new(Level::Trouble, "shop is DOWN.");
+        overview
+            .alerts
+            .open
+            .push(Alert::new(AlertKind::SiteDown.about("shop"), down));
+        let first = headline(&overview);
+        (first.alert.unwrap().key.kind, first.mark)
+    };
+    assert_eq!(first(&known), (AlertKind::SiteDown, StateMark::Stop));
+    let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
+    let empty = NodeObservation::State(Box::new(fixtures::state(None)));
+    survey.facts.observed.nodes.insert(vps1(), empty);
+    assert_eq!(first(&known), (AlertKind::RolledBack, StateMark::Stop));
+}
+
+#[test]
+fn health_checks_take_only_the_keys_of_a_planned_push() {
+    let rolled = model();
+    let mut pushed = Model::clone(&rolled);
+    let ssh = &mut pushed.nodes.get_mut(&vps1()).unwrap().make_mut().ssh;
+    ssh.host_keys[0].value.push('B');
+    ssh.sudo = true;
+    let mut expected = rolled.nodes[&vps1()].ssh.clone();
+    expected.host_keys.extend(ssh.host_keys.clone());
+    let trusted = pushed_keys::added(&rolled, Some(&pushed));
+    assert_eq!(trusted.nodes[&vps1()].ssh, expected);
+
+    let digest = Some(Digest::of(b"bundle"));
+    for (trigger, bundle, counts) in [
+        ("push", digest, true),
+        ("push", None, false),
+        ("certificate", digest, false),
+    ] {
+        let report = refused(known(&[]), plan::DRIFT, trigger).latest.unwrap();
+        assert_eq!(
+            pushed_keys::is_planned_push(&Report { bundle, ..report }),
+            counts
+        );
+    }
 }

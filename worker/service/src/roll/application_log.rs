@@ -28,21 +28,36 @@ pub(crate) fn sources<'a>(
             .application
             .as_ref()
             .filter(|(name, _)| name == application)?;
-        let release = facts.observed.state(&reading.node)?.current.as_ref()?;
-        let mut tasks = ReleaseTask::all(release).into_iter();
-        let task = tasks.find(|task| {
-            task.component == reading.component && task.name == "logs" && task.stage.is_none()
-        })?;
+        let task = logs_task(facts, &reading.node, reading.component.as_str())?;
         Some(LogSource {
             node: reading.node.clone(),
-            script: script(&task, application)?,
+            script: script(&task, application, None)?,
         })
+    })
+}
+
+/// For the build of the image with this tag. The swarm keeps it even if the stack has never run.
+pub(crate) fn build_sources(facts: &HealthFacts, stack: &str, tag: &str) -> Vec<LogSource> {
+    let option = format!("--build={tag}");
+    let sources = facts.topology.order.iter().filter_map(|node| {
+        Some(LogSource {
+            node: node.clone(),
+            script: script(&logs_task(facts, node, "stacks")?, stack, Some(&option))?,
+        })
+    });
+    sources.collect()
+}
+
+fn logs_task(facts: &HealthFacts, node: &NodeName, component: &str) -> Option<ReleaseTask> {
+    let release = facts.observed.state(node)?.current.as_ref()?;
+    ReleaseTask::all(release).into_iter().find(|task| {
+        task.component.as_str() == component && task.name == "logs" && task.stage.is_none()
     })
 }
 
 /// The agent keeps only the start of a long output. A line that was cut is dropped, because the
 /// agent would not recognise half a secret.
-fn script(task: &ReleaseTask, application: &str) -> Option<String> {
+fn script(task: &ReleaseTask, application: &str, option: Option<&str>) -> Option<String> {
     if task.is_disruptive() || task.turn || task.terminal || task.has_input || task.at.is_some() {
         return None;
     }
@@ -51,10 +66,11 @@ fn script(task: &ReleaseTask, application: &str) -> Option<String> {
         .iter()
         .map(|(name, value)| shell_quote(&format!("{name}={value}")));
     Some(format!(
-        "export {}\ntask() (\nset -e\n{}\n)\nset +e\noutput=$(task 2>&1)\nstatus=$?\n\
+        "export {}\ntask() (\nset -e\n{}\n)\nset +e\noutput=$(task {} 2>&1)\nstatus=$?\n\
          printf '\\n%s\\n' \"$output\" | tail -c 60000 | sed 1d\nexit \"$status\"\n",
         Vec::from_iter(variables).join(" "),
-        task.run
+        task.run,
+        option.map(shell_quote).unwrap_or_default()
     ))
 }
 

@@ -29,6 +29,8 @@ pub struct SurveyDetails {
     pub(crate) applications: Arc<ApplicationTable>,
     /// The commit that each application runs.
     pub(crate) code: Arc<BTreeMap<String, Text>>,
+    /// What depends on one node in the commit that is rolled out.
+    pub(crate) single_points: Option<Arc<Text>>,
     /// The report and the stacks of each failed release that later rolls leave out.
     pub(crate) failed: Arc<Vec<(Report, Text)>>,
     pub(crate) rollback: Option<RollbackTurn>,

@@ -1,6 +1,7 @@
 //! What people and programs can read from the worker over HTTP.
 
 pub mod api;
+pub(crate) mod application_releases;
 pub mod certificates;
 pub mod metrics;
 pub mod page;

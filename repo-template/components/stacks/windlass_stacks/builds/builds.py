@@ -45,16 +45,21 @@ def perform(message: Json, report: Report) -> Json:
     # This node may still have the settings of the last release.
     if "vars" in message:
         override_settings(message["vars"])
+    output: list[str] = []
     match message["verb"]:
         case "build":
-            build_image.build(parse(Recipe, message["recipe"]), report)
+            output = build_image.build(parse(Recipe, message["recipe"]), report)
         case "fetch":
             build_transfer.fetch(message["images"][0], message["source"], message["layers"], report)
-    return {"architecture": os.uname().machine, "images": build_transfer.layers(message["images"])}
+    return {"architecture": os.uname().machine, "images": build_transfer.layers(message["images"]), "output": output}
+
+
+def _result(name: str, message: Json, report: Report) -> Json:
+    return perform(message, report) if name == node().name else build_peers.ask(name, message, report)
 
 
 def _on(name: str, message: Json, report: Report) -> Peer:
-    result = perform(message, report) if name == node().name else build_peers.ask(name, message, report)
+    result = _result(name, message, report)
     return Peer(name, result["architecture"], result["images"])
 
 
@@ -105,12 +110,17 @@ def _build(service: Service, name: str) -> Peer:
     settings = {"build_reserve": reserve_of(name), "image_wait": node().vars.image_wait}
     try:
         message = {"verb": "build", "images": [image], "recipe": recipe_of(service).as_json(), "vars": settings}
-        return _on(name, message, _reporter(service))
+        result = _result(name, message, _reporter(service))
     except RetryLater as error:
         output = [logs.shown(service, line)[-logs.LONGEST_LINE :] for line in error.output[-10:]]
         raise RetryLater(f"{service.stack}: {logs.shown(service, str(error))}", output) from error
     except StepError as error:
+        logs.keep_build(service, [*error.output, f"The build failed on {name}: {error}"])
         raise _failure(service, name, error) from error
+    # There is none if the image existed, or if the builder still runs an earlier release.
+    if output := result.get("output", []):
+        logs.keep_build(service, [*output, f"Built on {name}."])
+    return Peer(name, result["architecture"], result["images"])
 
 
 def _failure(service: Service, name: str, error: StepError) -> StepError:

@@ -3,6 +3,7 @@
 import base64
 import json
 import time
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -19,7 +20,7 @@ from ..images.pulls import PullError
 from ..rendered import Recipe
 from . import plan as build_plan, sources as build_sources
 from .limits import Limits
-from .work import IN_MEMORY, ON_DISK, CommandError, Report, install, require_disk, run, workspace
+from .work import IN_MEMORY, KEPT_LINES, ON_DISK, CommandError, Report, install, require_disk, run, workspace
 
 
 class _NeedsBase(Exception):
@@ -27,12 +28,12 @@ class _NeedsBase(Exception):
         self.image = image
 
 
-def build(recipe: Recipe, report: Report) -> None:
-    """`recipe` has all that is needed, because this node's turn may come later."""
+def build(recipe: Recipe, report: Report) -> list[str]:
+    """Returns the build's output. `recipe` has all that is needed, because this node's turn may come later."""
     with workspace(ON_DISK / "build", report) as work, workspace(IN_MEMORY / "build", report) as private:
         # Another node may have asked for it first.
         if docker.inspect(f"/images/{recipe.image}/json"):
-            return
+            return []
         environment = {"DOCKER_BUILDKIT": "1", "DOCKER_CONFIG": str(private), "BUILDX_GIT_INFO": "0"}
         if attempt("env", "DOCKER_BUILDKIT=1", "docker", "build", "--help").returncode:
             install("docker-buildx", report)
@@ -40,7 +41,7 @@ def build(recipe: Recipe, report: Report) -> None:
         try:
             context, dockerfile = build_sources.provide(recipe, work, secrets, report)
             arguments = [*build_plan.options(recipe, str(secrets)), f"--file={dockerfile}", str(context)]
-            _run_with_bases(recipe, arguments, environment, report)
+            return _run_with_bases(recipe, arguments, environment, report)
         except PullError as error:
             if error.failure.cause in pull_plan.FAILS_BUILD:
                 raise
@@ -64,7 +65,7 @@ def _write_credentials(recipe: Recipe, private: Path) -> Path:
     return secrets
 
 
-def _run_with_bases(recipe: Recipe, arguments: list[str], environment: dict[str, str], report: Report) -> None:
+def _run_with_bases(recipe: Recipe, arguments: list[str], environment: dict[str, str], report: Report) -> list[str]:
     """BuildKit asks the registry in every build, unless Docker has pulled the base image.
 
     Only BuildKit knows which images a Dockerfile needs, so the build starts again after it has named a missing one.
@@ -80,7 +81,7 @@ def _run_with_bases(recipe: Recipe, arguments: list[str], environment: dict[str,
     repeats = 0
     while True:
         try:
-            _run(arguments, environment, report, note_base)
+            output = _run(arguments, environment, report, note_base)
             break
         except _NeedsBase as needed:
             _pull_base(pulls.of(needed.image, logins=recipe.logins), report)
@@ -92,6 +93,7 @@ def _run_with_bases(recipe: Recipe, arguments: list[str], environment: dict[str,
             time.sleep(repeats)
     for image in bases:
         extra_images.keep_for(image, recipe.image)
+    return output
 
 
 def _pull_base(pull: pulls.Pull, report: Report) -> None:
@@ -106,14 +108,17 @@ def _pull_base(pull: pulls.Pull, report: Report) -> None:
             raise
 
 
-def _run(arguments: list[str], environment: dict[str, str], report: Report, note_base: Callable[[str], None]) -> None:
+def _run(arguments: list[str], environment: dict[str, str], report: Report, note_base: Callable[[str], None]) -> list[str]:
     limits, steps = Limits(), build_plan.RunningSteps()
+    output: deque[str] = deque(maxlen=KEPT_LINES)
 
     def watch(line: str) -> None:
         if not line:
             limits.enforce()
             report(steps.silent(time.monotonic()))
-        elif found := build_plan.LOOKUP.match(line):
+            return
+        output.append(line)
+        if found := build_plan.LOOKUP.match(line):
             note_base(found[1])
         elif step := steps.after(line):
             report(step)
@@ -127,6 +132,7 @@ def _run(arguments: list[str], environment: dict[str, str], report: Report, note
         if cause.endswith(": 137"):
             cause = f"a step was killed, probably because it needs more than {limits}"
         raise StepError(build_plan.with_advice(cause), error.output) from error
+    return list(output)
 
 
 def _trim_cache() -> None:

@@ -1,6 +1,7 @@
 """Finds the line of a log that names the cause. A program reports it early, and then logs its shutdown. No I/O."""
 
 import re
+from collections import Counter
 from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
 
@@ -9,6 +10,9 @@ Line = tuple[str, str]
 
 # An older error did not end the container.
 LAST_MOMENTS = timedelta(seconds=30)
+# The limits of the build logs of one stack.
+KEPT_BUILDS = 20
+BUILD_AGE = timedelta(days=90)
 CONTROL = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|[\x00-\x08\x0a-\x1f\x7f-\x9f\u2028\u2029]")
 # Credentials that Windlass does not know, such as those in an image.
 CREDENTIAL = re.compile(
@@ -120,3 +124,14 @@ def excerpt(lines: Sequence[Line], error: int | None, size: int) -> list[Line]:
         result.append(lines[index])
         following = index + 1
     return result
+
+
+def outdated_builds(builds: Sequence[tuple[str, datetime]], now: datetime) -> list[int]:
+    """The indexes of the logs to forget. `builds` has the stack and time of each, the newest first."""
+    seen: Counter[str] = Counter()
+    outdated = []
+    for index, (stack, time) in enumerate(builds):
+        seen[stack] += 1
+        if seen[stack] > KEPT_BUILDS or now - time > BUILD_AGE:
+            outdated.append(index)
+    return outdated

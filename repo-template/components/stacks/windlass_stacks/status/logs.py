@@ -3,20 +3,25 @@
 import http.client
 import json
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from itertools import groupby
 
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from ..definitions import Service
+from ..definitions import Service, version_of
 from ..errors import StepError
 from ..swarm import records, verdicts
 from . import log_plan
 from .log_plan import Line
 
 RECORD = "log"
+BUILD_RECORD = "build-log"
+# Every manager has all records in memory.
+KEPT_BUILD_BYTES = 20_000
 SEARCHED_LINES = 5000
 LONGEST_LINE = 1000
 KEPT_BYTES = 40_000
@@ -75,3 +80,26 @@ def kept(stack: str, name: str) -> list[Json]:
     labels = [record["Spec"]["Labels"] for record in records.newest_first(RECORD)]
     found = [json.loads(label[records.VALUE]) for label in labels if label[records.STACK] == stack]
     return [log for log in found if name in ("", log["service"])]
+
+
+def keep_build(service: Service, output: Sequence[str]) -> None:
+    """Keeps the start and the end of a build's output under its image's tag, and forgets outdated ones."""
+    lines = [("", shown(service, line)[:LONGEST_LINE]) for line in output]
+    text = "\n".join(text for _, text in log_plan.excerpt(lines, 0, KEPT_BUILD_BYTES))
+    key = f"{service.stack}/{version_of(service.compose.image)}"
+    with suppress(StepError, OSError, http.client.HTTPException):
+        # A repeated build counts as the newest.
+        records.drop(BUILD_RECORD, key)
+        records.put(BUILD_RECORD, key, text, service.stack)
+        found = records.newest_first(BUILD_RECORD)
+        builds = [(record["Spec"]["Labels"][records.STACK], datetime.fromisoformat(record["CreatedAt"])) for record in found]
+        for index in log_plan.outdated_builds(builds, datetime.now(UTC)):
+            records.forget(found[index])
+
+
+def of_build(stack: str, tag: str) -> str:
+    """The kept output, or a sentence that there is none."""
+    return records.get(BUILD_RECORD, f"{stack}/{tag}") or (
+        f"No build log of {stack} {tag} is recorded. "
+        f"Those of a stack's last {log_plan.KEPT_BUILDS} builds are kept for {log_plan.BUILD_AGE.days} days."
+    )

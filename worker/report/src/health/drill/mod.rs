@@ -1,10 +1,14 @@
 //! Decides a failover drill: what depends on one node, whether that node may be isolated, and what
 //! the probes have shown.
 
+mod dead_addresses;
 mod floating;
 mod outcome;
 mod plan;
 mod refusal;
+mod risks;
+#[cfg(test)]
+mod risks_tests;
 mod subject;
 #[cfg(test)]
 mod tests;
@@ -13,5 +17,6 @@ mod timeline;
 pub use outcome::{DrillOutcome, DrillReport};
 pub use plan::SinglePoint;
 pub use refusal::DrillRefusal;
+pub use risks::NodeRisks;
 pub use subject::DrillSample;
 pub use timeline::DrillTimeline;

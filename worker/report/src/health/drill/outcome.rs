@@ -1,5 +1,6 @@
 //! The verdict of a drill, and its report.
 
+use std::cmp::Reverse;
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -12,7 +13,11 @@ use super::subject::DrillSubject;
 use super::timeline::{DrillMeasurement, DrillTimeline, seconds};
 use crate::health::state::HealthState;
 use crate::report::escape::clean;
+use crate::report::message::Text;
 use crate::report::terminal::Layout;
+
+/// In the headline; the table has all.
+const MOST_NAMED: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -104,9 +109,32 @@ impl DrillReport {
         names
     }
 
+    /// What was down at any time, the longest first: "site shop for 83 s".
+    fn downtime(&self) -> Text {
+        let mut down = Vec::from_iter(
+            self.measurements
+                .iter()
+                .filter(|it| it.down_seconds > 0 && !matches!(it.subject, DrillSubject::Node(_))),
+        );
+        down.sort_by_key(|it| Reverse(it.down_seconds));
+        Text::list(
+            down.iter()
+                .map(|it| format!("{} for {} s", it.subject, it.down_seconds)),
+            MOST_NAMED,
+        )
+    }
+
     fn headline(&self) -> String {
         let (node, time) = (&self.node, self.isolated_seconds);
+        let downtime = self.downtime().plain();
         match self.outcome {
+            DrillOutcome::Survived if !downtime.is_empty() => {
+                format!("The cluster survived {time} s without {node}, with downtime: {downtime}.")
+            }
+            DrillOutcome::Inconclusive if !downtime.is_empty() => format!(
+                "Down without {node}: {downtime}. These were not probed and may have failed: {}.",
+                self.unprobed().join(", ")
+            ),
             DrillOutcome::Refused => format!("{node} was not isolated."),
             DrillOutcome::Survived => format!("The cluster survived {time} s without {node}."),
             DrillOutcome::Outage => {

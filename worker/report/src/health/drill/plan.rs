@@ -24,6 +24,26 @@ const INTERCONNECT: &str = "interconnect";
 const VPN_SERVER: &str = "vpn-server";
 const SWARM: &str = "swarm";
 
+/// A component whose loss no visitor notices.
+pub(super) struct ClusterDuty {
+    component: &'static str,
+    pub(super) label: &'static str,
+    loss: &'static str,
+}
+
+static DUTIES: [ClusterDuty; 2] = [
+    ClusterDuty {
+        component: "windlass-worker",
+        label: "the worker",
+        loss: "deploys, certificates and alerts stop",
+    },
+    ClusterDuty {
+        component: "backup-store",
+        label: "the backup store",
+        loss: "backups stop",
+    },
+];
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum SoleDependency {
@@ -98,8 +118,15 @@ impl SinglePoint {
             .collect()
     }
 
+    pub(super) fn duty(&self) -> Option<&'static ClusterDuty> {
+        let DrillSubject::Service(name) = &self.subject else {
+            return None;
+        };
+        DUTIES.iter().find(|duty| duty.component == name)
+    }
+
     /// `only`: the node that they are limited to.
-    pub fn text(points: &[Self], only: Option<&NodeName>, layout: &Layout) -> String {
+    pub(crate) fn text(points: &[Self], only: Option<&NodeName>, layout: &Layout) -> String {
         if points.is_empty() {
             let node = only.map_or("one node", |node| node.as_str());
             return format!("Nothing in the definitions depends on {node} alone.\n");
@@ -122,7 +149,10 @@ impl SinglePoint {
             [
                 point.node.to_string(),
                 point.subject.to_string(),
-                reason.to_owned(),
+                point.duty().map_or_else(
+                    || reason.to_owned(),
+                    |duty| format!("{reason}: {}", duty.loss),
+                ),
             ]
         });
         layout.table(["WITHOUT", "YOU LOSE", "BECAUSE"], &Vec::from_iter(rows))

@@ -13,6 +13,7 @@ use super::refusal::DrillRefusal;
 use super::subject::{DrillSample, DrillSubject, combined};
 use super::timeline::DrillTimeline;
 use crate::health::state::HealthState::{self, Degraded, Down, Unknown, Up};
+use crate::report::terminal::Layout;
 
 fn node(name: &str) -> NodeName {
     name.parse().unwrap()
@@ -238,4 +239,30 @@ fn a_service_with_one_instance_is_down_until_it_has_moved() {
         ]
     );
     assert_eq!(points(&model, "homelab"), ["forward git-ssh: Instance"]);
+}
+
+#[test]
+fn the_headline_names_downtime_that_has_ended() {
+    let sample = |state| DrillSample(vec![(DrillSubject::Site("shop".to_owned()), state)]);
+    let time = Duration::from_secs;
+    for (last, expected) in [
+        (
+            Up,
+            "The cluster survived 30 s without vps1, with downtime: site shop for 20 s.",
+        ),
+        (
+            Unknown,
+            "Down without vps1: site shop for 20 s. These were not probed and may have failed: site shop.",
+        ),
+    ] {
+        let mut timeline = DrillTimeline::new([sample(Up)]);
+        timeline.record(time(0)..time(20), sample(Down));
+        timeline.record(time(20)..time(30), sample(last));
+        let mut report = DrillReport::new(node("vps1"), Vec::new());
+        report.conclude(&timeline, time(30), time(30), None);
+        assert_eq!(
+            report.text(&Layout::default()).lines().next(),
+            Some(expected)
+        );
+    }
 }

@@ -4,6 +4,7 @@ use windlass_adapters::queue::EventKind;
 
 use super::fixture::DeployFixture;
 use crate::pipeline::error::EventError;
+use crate::web::application_releases;
 
 const STACKS: &str = "\
 name: stacks
@@ -20,7 +21,7 @@ async fn two_applications() -> DeployFixture {
     world.write("components/stacks/component.yaml", STACKS);
     world.write(
         "components/stacks/kinds/stacks.json",
-        r#"{ "reader": "compose" }"#,
+        r#"{ "reader": "compose", "features": ["builds"] }"#,
     );
     assert_eq!(push(&world, "shop:good1 wiki:good1").await, "rolled out");
     world
@@ -115,4 +116,49 @@ async fn a_release_that_another_roll_has_made_live_stays() {
     ));
     assert_eq!(outcome(&world, EventKind::Sweep).await, "unchanged");
     assert_eq!(state(&world).await, "slow good2");
+}
+
+async fn releases(world: &DeployFixture, stack: &str) -> Vec<String> {
+    let reports = world.deploy.store.reports(None, 100).await.unwrap();
+    let stack = stack.parse().unwrap();
+    let found = application_releases::recent(&world.deploy.pipeline.source, &reports, &stack)
+        .await
+        .unwrap();
+    let rows = found.into_iter().map(|(report, code)| {
+        let mut words = vec![report.outcome.word().to_owned()];
+        words.extend(code.commit.map(|text| text.plain()));
+        words.extend(code.builds.into_values().flatten());
+        words.join(" ")
+    });
+    rows.collect()
+}
+
+#[tokio::test]
+async fn each_release_is_listed_once_with_its_own_outcome() {
+    let world = two_applications().await;
+    assert_eq!(push(&world, "shop:slow").await, "rolled back");
+    assert_eq!(outcome(&world, EventKind::Certificate).await, "unchanged");
+    assert_eq!(push(&world, "wiki:good2").await, "rolled out");
+    assert_eq!(
+        releases(&world, "shop").await,
+        ["rolled back", "rolled out"]
+    );
+    assert_eq!(releases(&world, "wiki").await, ["rolled out"; 2]);
+    world.fleet.finish_starting();
+    assert_eq!(outcome(&world, EventKind::Asked).await, "rolled out");
+    world.deploy.failed_releases().await.unwrap();
+    assert_eq!(releases(&world, "shop").await, ["rolled out"; 2]);
+    assert!(releases(&world, "blog").await.is_empty());
+
+    world.write(
+        "stacks/blog/compose.yaml",
+        "x-source: { commit: abcdef012345, subject: Add tags }
+services: { web: { build: { dockerfile_inline: FROM scratch } } }
+",
+    );
+    let outcome = push(&world, "").await;
+    assert_eq!(
+        releases(&world, "blog").await,
+        [format!("{outcome} abcdef0 \"Add tags\" web")]
+    );
 }

@@ -69,6 +69,11 @@ impl CommitSources {
             .insert(cluster.clone(), (source, directories));
     }
 
+    pub(super) fn of(&self, cluster: &ClusterName) -> anyhow::Result<(GitSource, Directories)> {
+        let known = self.sources.lock().get(cluster).cloned();
+        known.context("the worker is starting")
+    }
+
     /// `None` where a commit cannot be rendered.
     async fn compare(&self, from: &Report, to: &Report) -> anyhow::Result<Option<Arc<Comparison>>> {
         let of = (from.id, to.id);
@@ -102,8 +107,7 @@ impl CommitSources {
 
     /// No trial with limits, as for a new commit: one with a bundle in its report has passed it.
     async fn render(&self, report: &Report) -> anyhow::Result<Option<RenderedCommit>> {
-        let known = self.sources.lock().get(&report.cluster).cloned();
-        let (source, directories) = known.context("the worker is starting")?;
+        let (source, directories) = self.of(&report.cluster)?;
         let permit = RENDERING.acquire().await?;
         let Ok(snapshot) = source.snapshot(&report.commit).await else {
             return Ok(None);

@@ -13,7 +13,7 @@ use windlass_report::report::escape::clean;
 use windlass_report::report::message::Text;
 
 use super::view::{MOST_ROWS, PageView};
-use super::{certificates, logs};
+use super::{certificates, logs, releases};
 use crate::overview::headline::StateMark;
 use crate::roll::application_log;
 use crate::roll::survey_details::HealthSnapshot;
@@ -69,6 +69,7 @@ pub(super) fn applications(view: &PageView) -> Vec<Value> {
         return Vec::new();
     };
     let is_stale = health.is_stale(&known.now);
+    let stacks = health.facts.topology.model.definitions.get("stacks");
     let mut rows = Vec::from_iter(known.details.applications.rows());
     rows.sort_by_key(|(_, row)| row.values().map(|state| state.health).min());
     let rows = rows.into_iter().take(MOST_ROWS).map(|(name, row)| {
@@ -89,7 +90,10 @@ pub(super) fn applications(view: &PageView) -> Vec<Value> {
             .next()
             .map(|_| logs::path(view, name));
         let code = known.details.code.get(name).map(Text::plain);
-        json!({ "name": name, "code": code, "lines": Vec::from_iter(lines), "log": log })
+        let is_stack = stacks.is_some_and(|all| all.keys().any(|stack| stack.as_str() == name));
+        let releases = is_stack.then(|| releases::path(view, name));
+        let lines = Vec::from_iter(lines);
+        json!({ "name": name, "code": code, "lines": lines, "log": log, "releases": releases })
     });
     rows.collect()
 }

@@ -1,4 +1,5 @@
-//! An application's log. It may name visitors, so reading the other views is not enough to see it.
+//! An application's log, or that of one of its builds. They may name visitors or quote code, so
+//! reading the other views is not enough to see them.
 
 use std::sync::Weak;
 
@@ -13,6 +14,8 @@ use super::layout::{self, Frame, Template};
 use super::view::{PageView, missing};
 use crate::roll::application_log;
 
+const LONGEST_TAG: usize = 128;
+
 static LOGS: Template = Template::new(include_str!("logs.html"));
 /// Leaves the SSH sessions to the health check, however often the page is reloaded.
 static READING: Mutex<()> = Mutex::const_new(());
@@ -22,14 +25,31 @@ pub(super) fn path(view: &PageView, application: &str) -> String {
         .path(&format!("applications/{}/logs", encoded(application)))
 }
 
+/// For a build of the application that the view is about.
+pub(super) fn build_path(view: &PageView, tag: &str) -> String {
+    view.known().path(&format!(
+        "applications/{}/builds/{}",
+        encoded(&view.name),
+        encoded(tag)
+    ))
+}
+
+/// A digest, which may follow a commit's first digits.
+fn is_tag(text: &str) -> bool {
+    text.len() <= LONGEST_TAG && text.chars().all(|c| c.is_ascii_hexdigit() || c == '-')
+}
+
 pub(super) async fn show(view: PageView) -> Response {
     if view.visitor.name.is_none() {
         return respond(&view, StatusCode::FORBIDDEN, "");
     }
     let details = &view.known().details;
-    let sources = match &details.health {
-        Some(health) => Vec::from_iter(application_log::sources(&health.facts, &view.name)),
-        None => Vec::new(),
+    let sources = match (&details.health, &view.build) {
+        (Some(health), Some(tag)) if is_tag(tag) => {
+            application_log::build_sources(&health.facts, &view.name, tag)
+        }
+        (Some(health), None) => Vec::from_iter(application_log::sources(&health.facts, &view.name)),
+        _ => Vec::new(),
     };
     let reader = details.logs.as_ref().and_then(Weak::upgrade);
     let Some(reader) = reader.filter(|_| !sources.is_empty()) else {
@@ -45,8 +65,12 @@ pub(super) async fn show(view: PageView) -> Response {
 /// Without the menu, whose script would run the task again every few seconds.
 fn respond(view: &PageView, status: StatusCode, text: &str) -> Response {
     let (known, name) = (view.known(), clean(&view.name));
+    let (kind, path) = match &view.build {
+        Some(tag) => ("Build log", build_path(view, tag)),
+        None => ("Log", path(view, &view.name)),
+    };
     let frame = Frame {
-        title: format!("Log of {name}"),
+        title: format!("{kind} of {name}"),
         cluster: Some(known.cluster.to_string()),
         ..Frame::default()
     };
@@ -57,7 +81,9 @@ fn respond(view: &PageView, status: StatusCode, text: &str) -> Response {
     let main = LOGS.render(&json!({
         "name": name,
         "root": known.path(""),
-        "path": path(view, &view.name),
+        "path": path,
+        "kind": kind,
+        "build": view.build.as_deref().map(clean),
         "visitor": view.visitor,
         "has_failed": !status.is_success(),
         "time": view.time(known.now.timestamp(), "%H:%M:%S"),

@@ -13,6 +13,7 @@ mod live;
 mod logs;
 mod node;
 mod now;
+mod releases;
 mod roll;
 mod sites;
 mod top;

@@ -184,6 +184,7 @@ fn render(view: &PageView, mut top: Top, others: &[&Alert]) -> anyhow::Result<St
         "root": known.path(""),
         "nodes": nodes,
         "groups": groups,
+        "single_points_html": known.details.single_points.as_deref().map(sentence).unwrap_or_default(),
         "applications": applications,
         "sites": sites,
         "has_more_sites": sites.len() == grid::MOST_SITES,

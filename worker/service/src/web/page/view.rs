@@ -30,6 +30,8 @@ pub(super) struct PageView {
     pub(super) visitor: Visitor,
     /// The node, roll or application in the address.
     pub(super) name: String,
+    /// The tag of a built image in the address.
+    pub(super) build: Option<String>,
     pub(super) search: Search,
 }
 
@@ -38,6 +40,7 @@ struct Address {
     cluster: String,
     #[serde(default)]
     name: String,
+    build: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -77,6 +80,7 @@ impl FromRequestParts<Arc<Api>> for PageView {
             .await
             .map_err(|why| layout::failed(&why))?;
         view.name = address.name;
+        view.build = address.build;
         view.search =
             Query::try_from_uri(&parts.uri).map_or_else(|_| Search::default(), |own| own.0);
         view.search.q = view.search.q.trim().chars().take(LONGEST_SEARCH).collect();
@@ -95,6 +99,7 @@ impl PageView {
             overview: ClusterOverview::read(api, cluster).await?,
             visitor,
             name: String::new(),
+            build: None,
             search: Search::default(),
         })
     }

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 
-use super::{certificates, difference, history, live, logs, node, now, roll, sites, waiting};
+use super::{
+    certificates, difference, history, live, logs, node, now, releases, roll, sites, waiting,
+};
 use crate::web::api::Api;
 
 /// Each request needs a `Visitor` among its extensions.
@@ -25,6 +27,14 @@ pub fn router(api: Arc<Api>) -> Router {
         .route("/clusters/{cluster}/rolls/{name}", get(roll::show))
         .route(
             "/clusters/{cluster}/applications/{name}/logs",
+            get(logs::show),
+        )
+        .route(
+            "/clusters/{cluster}/applications/{name}/releases",
+            get(releases::show),
+        )
+        .route(
+            "/clusters/{cluster}/applications/{name}/builds/{build}",
             get(logs::show),
         )
         .with_state(api)

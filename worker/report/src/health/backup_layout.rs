@@ -4,46 +4,53 @@ use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, is_system_path};
 use windlass_model::snapshot::Snapshot;
-use windlass_render::component::{self, Folder};
+use windlass_render::component::{self, Components, Folder};
 
-pub(super) const BACKUPS: &str = "backups";
+pub const BACKUPS: &str = "backups";
 /// The component, and its role.
-pub(super) const STORE: &str = "backup-store";
-pub(super) const OFFSITE: &str = "backup-offsite";
+pub const STORE: &str = "backup-store";
+pub const OFFSITE: &str = "backup-offsite";
 
-pub(super) struct OwnedData {
+pub struct OwnedData {
     /// A database cluster, `stack/NAME` or `folder/NODE_NAME`.
-    pub(super) name: String,
+    pub name: String,
+    /// Of a stack: the volume, or the path on the node.
+    pub volume: Option<String>,
     /// Each of these has all of the data.
-    pub(super) nodes: Vec<NodeName>,
+    pub nodes: Vec<NodeName>,
 }
 
-pub(super) struct BackupLayout {
-    pub(super) data: Vec<OwnedData>,
+pub struct BackupLayout {
+    pub data: Vec<OwnedData>,
     /// The nodes that have the component `backups`.
-    pub(super) sources: Vec<NodeName>,
-    pub(super) stores: Vec<NodeName>,
+    pub sources: Vec<NodeName>,
+    pub stores: Vec<NodeName>,
     /// The restic repository.
-    pub(super) offsite: Option<String>,
+    pub offsite: Option<String>,
 }
 
 impl BackupLayout {
-    pub(super) fn of(model: &Model, snapshot: &Snapshot) -> Self {
-        let (components, _) = component::load(snapshot);
+    pub fn of(model: &Model, snapshot: &Snapshot) -> Self {
+        Self::with_components(model, &component::load(snapshot).0)
+    }
+
+    pub(super) fn with_components(model: &Model, components: &Components) -> Self {
         let nodes_of = |name: &str| {
             let folder = components.get(name);
             folder.map(|it| it.nodes(model)).unwrap_or_default()
         };
         let mut data = Vec::from(["galera", "postgresql"].map(|name| OwnedData {
             name: name.to_owned(),
+            volume: None,
             nodes: nodes_of(name),
         }));
-        data.extend(volumes(model));
+        data.extend(volumes(model, &nodes_of("gluster")));
         for node in model.nodes.keys() {
             let folders = variable(model, components.get(BACKUPS), node, "folders");
             let folders = folders.and_then(Value::as_object).into_iter().flatten();
             data.extend(folders.map(|(name, _)| OwnedData {
                 name: format!("folder/{node}_{name}"),
+                volume: None,
                 nodes: vec![node.clone()],
             }));
         }
@@ -78,17 +85,27 @@ fn variable<'a>(
     own.and_then(|vars| vars.get(key)).or(inherited)
 }
 
-/// One entry for each service that has a mount which backups would copy or dump.
-fn volumes(model: &Model) -> Vec<OwnedData> {
+/// One entry for each mount that backups would copy or dump. `sharing` nodes have the shared volumes.
+fn volumes(model: &Model, sharing: &[NodeName]) -> Vec<OwnedData> {
     let mut found = Vec::new();
     for (name, stack) in model.definitions.get("stacks").into_iter().flatten() {
         for (_, service) in stack["services"].as_object().into_iter().flatten() {
             let nodes: Vec<NodeName> =
                 serde_json::from_value(service["nodes"].clone()).unwrap_or_default();
-            let mut mounts = service["mounts"].as_array().into_iter().flatten();
-            if mounts.any(|it| is_data(it) && (nodes.len() == 1 || it["type"] == "shared")) {
-                let name = format!("stack/{name}");
-                found.push(OwnedData { name, nodes });
+            let mounts = service["mounts"].as_array().into_iter().flatten();
+            for mount in mounts.filter(|it| is_data(it)) {
+                let is_shared = mount["type"] == "shared";
+                if is_shared || nodes.len() == 1 {
+                    found.push(OwnedData {
+                        name: format!("stack/{name}"),
+                        volume: mount["source"].as_str().map(str::to_owned),
+                        nodes: if is_shared && !sharing.is_empty() {
+                            sharing.to_vec()
+                        } else {
+                            nodes.clone()
+                        },
+                    });
+                }
             }
         }
     }
