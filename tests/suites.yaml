@@ -183,6 +183,7 @@ suites:
       - worker/adapters/src/git/
       - worker/service/src/inbound/
       - worker/service/src/notify/
+      - worker/operations/src/notify.rs
       - worker/service/src/periodic.rs
       - worker/service/src/telemetry.rs
       - worker/service/src/web/

@@ -197,7 +197,7 @@ fn run_here(
         }
         ProgramCommand::ReleaseFollowed { order } => followed::run(session, &order),
         ProgramCommand::Forge(command) => forge::run(output, &command),
-        ProgramCommand::Notify(command) => notify::run(output, &command),
+        ProgramCommand::Notify(command) => notify::run(session, command),
         ProgramCommand::Cert(command) => cert::run(output, &command),
         ProgramCommand::RenderRequest => {
             sandbox_child::run(std::io::stdin().lock(), std::io::stdout().lock())?;

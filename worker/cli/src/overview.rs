@@ -29,7 +29,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
                 "Turn zone files or an haproxy.cfg into definitions",
             ),
             ("forge", "Connect a Git server"),
-            ("notify", "Test notifications"),
+            ("notify", "Set up and test notifications"),
         ],
     ),
     (

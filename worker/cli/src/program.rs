@@ -18,7 +18,7 @@ use super::forge::ForgeCommand;
 use super::import::ImportArgs;
 use super::init::InitArgs;
 use super::node::NodeCommand;
-use super::notify::NotifyCommand;
+use super::notify::NotifyAction;
 use super::options::{ConfigArg, Global, ResyncArgs};
 use super::overview;
 use super::rebuild::RebuildArgs;
@@ -206,9 +206,9 @@ pub(super) enum ProgramCommand {
     /// Sets up what the worker needs at a Git server, and checks its token; see `windlass help forges`.
     #[command(subcommand)]
     Forge(ForgeCommand),
-    /// Tests the worker's notifications; see `windlass help notifications`.
+    /// Adds, removes and tests notification targets; see `windlass help notifications`.
     #[command(subcommand)]
-    Notify(NotifyCommand),
+    Notify(NotifyAction),
     /// Manages the certificates of the worker on this machine; see `windlass help certificates`.
     #[command(subcommand)]
     Cert(CertCommand),

@@ -27,9 +27,9 @@ use super::worker_checkout::WorkerCheckout;
 pub(super) struct Session<'a> {
     checkout: Checkout,
     global: &'a Global,
-    /// With a worker's mirror: a later commit than the one in use.
-    pushed: Option<&'a str>,
     pub(super) output: &'a Output,
+    /// The mirror that replaces a checkout on the worker's machine.
+    pub(super) worker: Option<&'a WorkerCheckout>,
 }
 
 impl Deref for Session<'_> {
@@ -52,14 +52,16 @@ impl<'a> Session<'a> {
             ..paths(&worker.global)
         };
         Self {
-            pushed: worker.pushed.as_deref(),
+            worker: Some(worker),
             ..Self::with_paths(&worker.global, output, paths)
         }
     }
 
     /// Connections for a health check, which changes nothing.
     pub(super) fn nodes_to_check(&self, model: &Model) -> anyhow::Result<Arc<Nodes>> {
-        let pushed = self.pushed.and_then(|commit| self.defined(commit));
+        let pushed = self
+            .worker
+            .and_then(|worker| self.defined(worker.pushed.as_deref()?));
         self.nodes(&pushed_keys::added(model, pushed.as_deref()))
     }
 
@@ -74,8 +76,8 @@ impl<'a> Session<'a> {
         Self {
             checkout: Checkout::new(paths, Arc::new(output.clone())),
             global,
-            pushed: None,
             output,
+            worker: None,
         }
     }
 

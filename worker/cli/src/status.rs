@@ -91,6 +91,7 @@ pub(super) fn from_worker(
     if let Ok(Some(mirror)) = &mirror {
         let session = Session::of_worker(mirror, output);
         mention_backups(&session, None);
+        super::notify::mention_nobody(&session);
         mention_outdated(&session, files)?;
     }
     Ok(Some(match status.verdict {
@@ -154,6 +155,7 @@ pub(super) async fn run(
     let rolled = rolled_commit(session, &status.observed);
     mention_single_points(session, rolled.as_deref());
     mention_backups(session, rolled.as_deref());
+    super::notify::mention_nobody(session);
     mention_outdated(session, files)?;
     let has_trouble = messages
         .iter()

@@ -21,6 +21,7 @@ use windlass_operations::runtime::runtime;
 use windlass_service::config::{ClusterConfig, Config, SERVICE_CONFIG};
 use windlass_service::daemon::certificates::directories;
 use windlass_service::daemon::operator_requests::open_store;
+use windlass_service::notify::committed::reaches_anybody;
 use windlass_service::overview::pushed_keys::is_planned_push;
 
 use super::options::Global;
@@ -36,6 +37,8 @@ pub(super) struct WorkerCheckout {
     pub(super) state: PathBuf,
     /// The newest commit that was planned, unless it is the one in use.
     pub(super) pushed: Option<String>,
+    /// Whether `worker.yaml` notifies anybody.
+    pub(super) notifies: bool,
     _repository: TempDir,
 }
 
@@ -103,6 +106,7 @@ impl WorkerCheckout {
             directories: directories(&config, cluster),
             state: config.state.clone(),
             pushed: pushed.filter(|pushed| *pushed != commit),
+            notifies: config.notify.as_deref().is_some_and(reaches_anybody),
             _repository: repository,
         })
     }

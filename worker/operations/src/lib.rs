@@ -17,6 +17,7 @@ pub mod failover;
 pub mod held;
 pub mod init;
 pub mod node;
+pub mod notify;
 pub mod pins;
 pub mod rebuild;
 pub mod remote_worker;

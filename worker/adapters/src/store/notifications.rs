@@ -92,17 +92,6 @@ impl Store {
         .await
     }
 
-    /// Since when a notification waits for any target.
-    pub async fn oldest_notification(&self) -> Result<Option<Timestamp>, StoreError> {
-        let oldest = self.call(|connection| {
-            connection.query_row("SELECT min(created) FROM notification", [], |row| {
-                row.get::<_, Option<i64>>(0)
-            })
-        });
-        let oldest = oldest.await?;
-        Ok(oldest.and_then(|time| Timestamp::from_millisecond(time).ok()))
-    }
-
     /// The targets whose latest notification this process had to drop.
     pub fn failing_targets(&self) -> Vec<String> {
         self.failing_targets.lock().iter().cloned().collect()
@@ -111,8 +100,8 @@ impl Store {
     /// Until when the hourly limit holds notifications back, if it does now.
     pub async fn muted_until(&self) -> Result<Option<Timestamp>, StoreError> {
         let until = self.call(|connection| {
-            let query =
-                "SELECT max(value) FROM notification_state, json_each(state, '$.pacing.muted')";
+            let query = "SELECT max(value) FROM notification_state, json_tree(state)
+                WHERE path LIKE '%.pacing.muted'";
             connection.query_row(query, [], |row| row.get::<_, Option<String>>(0))
         });
         let until = until.await?.and_then(|text| text.parse().ok());
@@ -147,8 +136,11 @@ impl Store {
         .await
     }
 
-    /// Drops what waits for targets that `worker.yaml` no longer has.
+    /// Drops what waits for targets that were removed.
     pub async fn drop_notifications_except(&self, targets: &[String]) -> Result<(), StoreError> {
+        self.failing_targets
+            .lock()
+            .retain(|own| targets.contains(own));
         let targets = serde_json::to_string(targets)?;
         self.call(move |connection| {
             let transaction = connection.transaction()?;

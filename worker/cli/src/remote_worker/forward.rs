@@ -11,6 +11,7 @@ use windlass_operations::remote_worker::{WorkerLink, has_worker};
 use windlass_report::report::escape::clean_lines;
 
 use crate::cert::CertCommand;
+use crate::notify::NotifyAction;
 use crate::program::ProgramCommand;
 use crate::session::Session;
 use crate::typed;
@@ -31,7 +32,7 @@ pub(crate) fn forward(session: &Session<'_>, command: &ProgramCommand) -> Result
             | Cert(_)
             | Event(_)
             | Forge(_)
-            | Notify(_)
+            | Notify(NotifyAction::OnWorker(_))
     );
     let arguments = std::env::args_os().skip(1);
     let words = typed::without_given(arguments.map(|word| word.to_string_lossy().into_owned()));

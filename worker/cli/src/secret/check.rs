@@ -18,6 +18,7 @@ use windlass_render::component::secret_entry::KeyKind;
 use windlass_render::component::{self, Components, Folder};
 use windlass_report::report::findings;
 use windlass_report::report::message::{Level, Message, Step};
+use windlass_service::notify::committed;
 
 use super::shelf::{CheckoutSecrets, counted};
 use crate::Exit;
@@ -43,6 +44,7 @@ pub(super) fn run(session: &Session<'_>) -> anyhow::Result<Exit> {
     }
     let (components, broken) = component::load(&checkout.snapshot);
     findings.extend(broken);
+    findings.extend(committed::check(&checkout.snapshot));
     let model = model::load(&checkout.snapshot).model;
     if let Some(model) = &model {
         for folder in components.iter() {

@@ -145,7 +145,7 @@ impl RepoChange {
         Ok(())
     }
 
-    pub(super) fn refusal(&self, all: &Findings) -> anyhow::Error {
+    pub(crate) fn refusal(&self, all: &Findings) -> anyhow::Error {
         let errors = all.iter().filter(|it| it.severity == Severity::Error);
         let errors: Findings = errors.cloned().collect();
         let text = findings::text(&errors, &self.after, Style::Plain);

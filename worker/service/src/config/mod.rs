@@ -12,6 +12,7 @@ mod types;
 
 pub(crate) use forge::is_near;
 pub use forge::{ForgeConfig, PreviewsConfig, PreviewsFrom};
+pub(crate) use notify::check_notify;
 pub use notify::{HeartbeatConfig, NotifyConfig};
 pub use page::{PageConfig, ProxyAddress};
 pub use paths::{CREDENTIALS, SERVICE_CONFIG, SERVICE_CREDENTIALS};

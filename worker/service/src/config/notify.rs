@@ -82,16 +82,21 @@ impl NotifyConfig {
 }
 
 pub(super) fn check(config: &At<NotifyConfig>, file: &str, findings: &mut Findings) {
+    if config.targets.is_empty() && config.heartbeat.is_none() {
+        let finding = Finding::error(WRONG_VALUE, "`notify` has no targets");
+        let hint = "add `targets` or `heartbeat`, or remove `notify`";
+        findings.push(finding.at(config.location(file)).hint(hint));
+    }
+    check_notify(config, file, findings);
+}
+
+/// The checks that `worker.yaml` and `notify.yaml` share.
+pub(crate) fn check_notify(config: &NotifyConfig, file: &str, findings: &mut Findings) {
     let mut wrong = |place: At<()>, mistake: TargetMistake| {
         let at = mistake.at.unwrap_or(place).location(file);
         let finding = Finding::error(WRONG_VALUE, mistake.message);
         findings.push(finding.at(at).hint(mistake.hint));
     };
-    if config.targets.is_empty() && config.heartbeat.is_none() {
-        let hint = "add `targets` or `heartbeat`, or remove `notify`";
-        let mistake = TargetMistake::new("`notify` has no targets", hint);
-        wrong(config.with(()), mistake);
-    }
     let mut names = BTreeSet::new();
     for target in &config.targets {
         if let Err(mistake) = target.check() {

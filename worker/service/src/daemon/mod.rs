@@ -15,7 +15,7 @@ mod history_digest;
 mod keys;
 mod last_pass;
 mod lookout;
-mod notifications;
+pub mod notifications;
 pub mod operator_requests;
 mod pull_requests;
 pub mod queue_admin;

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use reqwest::Url;
 
 /// The error is a message and a hint; neither quotes the URL.
-pub(super) fn parse(text: &str, unencrypted: bool) -> Result<Url, (&'static str, &'static str)> {
+pub fn parse(text: &str, unencrypted: bool) -> Result<Url, (&'static str, &'static str)> {
     let url = Url::parse(text).ok();
     let url = url.filter(|url| matches!(url.scheme(), "http" | "https"));
     let url = url.ok_or(("the address is not a URL of HTTP", "write `https://…`"))?;

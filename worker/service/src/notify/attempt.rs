@@ -1,7 +1,7 @@
 //! One attempt to reach a target. It remembers each secret that it reads and removes it from the
 //! error, because servers quote what they were sent.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -11,6 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use reqwest::Url;
 use windlass_adapters::secrets::keys;
+use windlass_model::secrets::SecretText;
 use windlass_report::report::escape::clean;
 
 use super::address;
@@ -27,6 +28,8 @@ pub struct SendOptions {
     /// Authorities that count besides the machine's.
     pub ca_file: Option<PathBuf>,
     pub timeout: Duration,
+    /// The secrets of targets in Git, which must not read this machine's files.
+    committed: Option<BTreeMap<PathBuf, SecretText>>,
 }
 
 impl SendOptions {
@@ -34,7 +37,25 @@ impl SendOptions {
         Self {
             ca_file,
             timeout: TIMEOUT,
+            committed: None,
         }
+    }
+
+    pub fn with_secrets(ca_file: Option<PathBuf>, secrets: BTreeMap<PathBuf, SecretText>) -> Self {
+        Self {
+            committed: Some(secrets),
+            ..Self::new(ca_file)
+        }
+    }
+
+    pub(super) fn secret(&self, file: &Path) -> Result<String, String> {
+        let text = match self.committed.as_ref().map(|secrets| secrets.get(file)) {
+            None => read(file)?,
+            Some(Some(secret)) => secret.reveal().to_owned(),
+            Some(None) => return Err("the file is not a secret of the repository".to_owned()),
+        };
+        // Editors on Windows begin a file with a byte order mark.
+        Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
     }
 }
 
@@ -99,7 +120,7 @@ impl SendAttempt {
     }
 
     pub(super) fn secret(&self, file: &Path) -> Result<String, String> {
-        let secret = read(file)?;
+        let secret = self.options.secret(file)?;
         self.hide(&secret);
         Ok(secret)
     }
@@ -107,7 +128,7 @@ impl SendAttempt {
     /// The URL of `worker.yaml`, or else the one in the file.
     pub(super) fn url(&self, plain: Option<&str>, file: Option<&Path>) -> Result<Url, String> {
         let (text, source) = match (plain, file) {
-            (None, Some(file)) => (read(file)?, file.display().to_string()),
+            (None, Some(file)) => (self.options.secret(file)?, file.display().to_string()),
             (plain, _) => (plain.unwrap_or_default().to_owned(), "`url`".to_owned()),
         };
         let url = address::parse(&text, self.unencrypted);
@@ -164,6 +185,5 @@ fn read(file: &Path) -> Result<String, String> {
     File::open(file)
         .and_then(|opened| opened.take(LONGEST_SECRET).read_to_string(&mut text))
         .map_err(|error| format!("cannot read {}: {error}", file.display()))?;
-    // Editors on Windows begin a file with a byte order mark.
-    Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
+    Ok(text)
 }

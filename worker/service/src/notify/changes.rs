@@ -46,7 +46,7 @@ pub(super) struct ClusterPoll<'a> {
 }
 
 /// A notification, and what it is about in words that are the same at every worker.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Announcement {
     pub(super) key: String,
     pub(super) notification: Notification,

@@ -1,6 +1,6 @@
-//! Lets one of a cluster's workers send what all of them find. Each notes at the broker what it is
-//! about to send, and leaves out what another worker has noted. If the broker cannot be asked, a
-//! worker sends all the same: twice is better than never.
+//! Lets one of a cluster's workers send what all of them find. A worker claims a notification at the
+//! broker, and confirms it once it is delivered. The others keep their copies until then, and take
+//! over an unconfirmed claim. If the broker stays unreachable, each sends: twice is better than never.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,83 +10,194 @@ use serde::{Deserialize, Serialize};
 use windlass_adapters::ports::SharedStore;
 
 use super::changes::{Announcement, DAY};
-use super::notification::NotificationChange;
+use super::failover::FAILOVER;
+use super::notification::NotificationChange::{Opened, Resolved, StillOpen};
+use super::notification::{Notification, NotificationChange};
 
-const RECORD: &str = "claims";
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// Longer than a replicated report is announced.
 const KEPT: SignedDuration = SignedDuration::from_hours(DAY.as_hours() + 1);
+/// Longer than a failover of the broker delays a confirmation.
+const TAKEOVER: SignedDuration = SignedDuration::from_mins(3);
+/// So soon after an opening, `StillOpen` is no reminder, but another worker's view of that opening.
+const SAME_NEWS: SignedDuration = SignedDuration::from_hours(1);
 
 /// The latest claim for each subject.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct NotificationClaims(BTreeMap<String, Claim>);
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Claim {
     worker: String,
     change: NotificationChange,
     urgent: bool,
     time: Timestamp,
+    /// When the worker found the change. Earlier versions store neither this nor `undelivered`.
+    found: Option<Timestamp>,
+    /// The notification's id, until the worker confirms its delivery.
+    undelivered: Option<String>,
 }
 
-impl NotificationClaims {
-    /// Those that this worker sends. Its own claims do not count against it: it may have crashed
-    /// before it stored the notification.
-    pub(super) fn claim(
-        &mut self,
-        worker: &str,
-        found: &[Announcement],
-        now: Timestamp,
-    ) -> Vec<Announcement> {
-        self.0.retain(|_, own| now.duration_since(own.time) < KEPT);
-        let mut own = Vec::new();
-        for announcement in found {
-            let claim = Claim {
-                worker: worker.to_owned(),
-                change: announcement.notification.change,
-                urgent: announcement.notification.urgent,
-                time: now,
-            };
-            let is_taken = self.0.get(&announcement.key).is_some_and(|last| {
-                last.worker != worker && (last.change, last.urgent) == (claim.change, claim.urgent)
-            });
-            if !is_taken {
-                self.0.insert(announcement.key.clone(), claim);
-                own.push(announcement.clone());
+impl Claim {
+    /// Whether `new` adds nothing. Workers check at different moments, so their views differ.
+    fn covers(&self, new: &Notification) -> bool {
+        let is_as_urgent = self.urgent || !new.urgent;
+        self.found.is_some_and(|found| found > new.time)
+            || match (self.change, new.change) {
+                (Opened | StillOpen, Opened) | (StillOpen, StillOpen) => is_as_urgent,
+                (Opened, StillOpen) => {
+                    is_as_urgent && new.time.duration_since(self.time) < SAME_NEWS
+                }
+                (last, new) => last == new,
             }
-        }
-        own
     }
 }
 
-pub(super) async fn claim_at_broker(
-    shared: &dyn SharedStore,
-    worker: &str,
-    found: Vec<Announcement>,
-    now: Timestamp,
-) -> Vec<Announcement> {
-    let claiming = async {
-        let opened = shared.open().await?;
-        let mut locked = opened.ok_or("another worker does not release the claims")?;
-        let stored = locked.records().get(RECORD);
-        let stored = stored.and_then(|bytes| serde_json::from_slice(bytes).ok());
-        let mut claims: NotificationClaims = stored.unwrap_or_default();
-        let own = claims.claim(worker, &found, now);
-        if !own.is_empty() {
-            let bytes = serde_json::to_vec(&claims).map_err(|error| error.to_string())?;
-            locked.put(RECORD, bytes).await?;
+/// What one worker still has to settle at the broker.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ClaimBacklog {
+    waiting: Vec<Announcement>,
+    has_unconfirmed: bool,
+    failing_since: Option<Timestamp>,
+    /// When subjects were last sent without a claim, which outdates their earlier claims.
+    unclaimed: BTreeMap<String, Timestamp>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ClaimingWorker<'a> {
+    pub(super) name: &'a str,
+    /// Whether a target has received all that this worker claimed so far.
+    pub(super) has_delivered: bool,
+    pub(super) now: Timestamp,
+}
+
+impl ClaimBacklog {
+    pub(super) fn add(&mut self, found: Vec<Announcement>, now: Timestamp) {
+        self.waiting
+            .retain(|own| now.duration_since(own.notification.time) < DAY);
+        self.waiting.extend(found);
+    }
+
+    pub(super) fn needs_broker(&self, has_delivered: bool) -> bool {
+        !self.waiting.is_empty() || (self.has_unconfirmed && has_delivered)
+    }
+
+    /// Returns what this worker sends. Its own claims do not count against it: it may have crashed
+    /// before it stored the notification.
+    pub(super) fn settle(
+        &mut self,
+        claims: &mut NotificationClaims,
+        worker: ClaimingWorker<'_>,
+    ) -> Vec<Announcement> {
+        let (before, now) = (std::mem::take(self), worker.now);
+        claims.0.retain(|key, claim| {
+            if worker.has_delivered && claim.worker == worker.name {
+                claim.undelivered = None;
+            }
+            now.duration_since(claim.time) < KEPT
+                && before
+                    .unclaimed
+                    .get(key)
+                    .is_none_or(|sent| *sent <= claim.time)
+        });
+        let mut own = Vec::new();
+        for mut next in before.waiting {
+            let last = claims
+                .0
+                .get(&next.key)
+                .filter(|last| last.worker != worker.name);
+            let is_under_way = last.is_some_and(|last| {
+                last.undelivered.is_some() && now.duration_since(last.time).abs() < TAKEOVER
+            });
+            if is_under_way {
+                self.waiting.push(next);
+                continue;
+            }
+            let new = &mut next.notification;
+            match last {
+                Some(last) if last.covers(new) => match &last.undelivered {
+                    None => continue,
+                    // It may have arrived, and a receiver can ignore a repeated id.
+                    Some(id) if last.change == new.change => new.id.clone_from(id),
+                    Some(_) => {}
+                },
+                Some(last) if last.change == Opened && new.change == Opened => {
+                    new.change = StillOpen
+                }
+                _ => {}
+            }
+            claims.insert(&next, worker);
+            own.push(next);
         }
-        locked.close().await;
-        Ok::<_, String>(own)
-    };
-    let error = match tokio::time::timeout(TIMEOUT, claiming).await {
-        Ok(Ok(own)) => return own,
-        Ok(Err(error)) => error,
-        Err(_) => "the broker does not answer".to_owned(),
-    };
-    tracing::warn!(
-        error,
-        "cannot claim notifications; other workers may send them too"
-    );
-    found
+        self.has_unconfirmed = !own.is_empty() || (before.has_unconfirmed && !worker.has_delivered);
+        own
+    }
+
+    /// Returns what this worker sends although it cannot claim: nothing during a failover.
+    pub(super) fn without_broker(
+        &mut self,
+        broker_away: Option<Timestamp>,
+        now: Timestamp,
+    ) -> Vec<Announcement> {
+        let failing = *self.failing_since.get_or_insert(now);
+        let since = broker_away.map_or(failing, |away| away.min(failing));
+        if now.duration_since(since).abs() < FAILOVER {
+            return Vec::new();
+        }
+        self.unclaimed
+            .extend(self.waiting.iter().map(|own| (own.key.clone(), now)));
+        // The next failure may be another failover.
+        self.failing_since = None;
+        self.has_unconfirmed = false;
+        std::mem::take(&mut self.waiting)
+    }
+
+    /// Runs `settle` on a record at the broker. An error leaves the backlog unchanged.
+    pub(super) async fn settle_at(
+        &mut self,
+        shared: &dyn SharedStore,
+        record: &str,
+        worker: ClaimingWorker<'_>,
+    ) -> Result<Vec<Announcement>, String> {
+        let mut backlog = self.clone();
+        let claiming = async {
+            let opened = shared.open().await?;
+            let mut locked = opened.ok_or("another worker does not release the claims")?;
+            let stored = locked.records().get(record);
+            let stored = stored.and_then(|bytes| serde_json::from_slice(bytes).ok());
+            let stored: NotificationClaims = stored.unwrap_or_default();
+            let mut claims = stored.clone();
+            let own = backlog.settle(&mut claims, worker);
+            if claims != stored {
+                let bytes = serde_json::to_vec(&claims).map_err(|error| error.to_string())?;
+                locked.put(record, bytes).await?;
+            }
+            locked.close().await;
+            Ok::<_, String>(own)
+        };
+        let own = tokio::time::timeout(TIMEOUT, claiming).await;
+        let own = own.map_err(|_| "the broker does not answer")??;
+        *self = backlog;
+        Ok(own)
+    }
+}
+
+impl NotificationClaims {
+    fn insert(&mut self, announcement: &Announcement, worker: ClaimingWorker<'_>) {
+        let Announcement { key, notification } = announcement;
+        if notification.change == Resolved {
+            // The changes of this incident must not cover those of the next.
+            let changes = format!("{key}/");
+            self.0.retain(|other, _| !other.starts_with(&changes));
+        }
+        let claim = Claim {
+            worker: worker.name.to_owned(),
+            change: notification.change,
+            urgent: notification.urgent,
+            time: worker.now,
+            found: Some(notification.time),
+            undelivered: Some(notification.id.clone()),
+        };
+        self.0.insert(key.clone(), claim);
+    }
 }

@@ -11,8 +11,8 @@ use windlass_adapters::store::Store;
 use windlass_adapters::store::notifications::StoreExt as _;
 
 use super::attempt::{NotifyError, SendAttempt, SendOptions, SendRetry};
+use super::audience::PollVerdict;
 use super::http::{self, HttpCall};
-use super::notifier::PollVerdict;
 use super::sender::LATE;
 use crate::config::HeartbeatConfig;
 use crate::periodic::PeriodicTask;
@@ -55,6 +55,8 @@ fn judge(body: &[u8]) -> Result<(), NotifyError> {
 pub(crate) struct HeartbeatTask {
     pub(crate) config: HeartbeatConfig,
     pub(crate) options: SendOptions,
+    /// Those of its audience.
+    pub(crate) outboxes: Vec<String>,
     pub(crate) store: Store,
     pub(crate) polls: watch::Receiver<PollVerdict>,
 }
@@ -75,7 +77,7 @@ impl PeriodicTask for HeartbeatTask {
             PollVerdict::Well
         };
         let verdict = *self.polls.borrow();
-        if verdict > allowed || !delivers(&self.store).await {
+        if verdict > allowed || !delivers(&self.store, &self.outboxes).await {
             return Ok(Duration::ZERO);
         }
         let next = Instant::now() + interval;
@@ -92,11 +94,17 @@ fn pause(every_seconds: u32) -> Duration {
 }
 
 /// A target that accepts nothing cannot report that itself.
-async fn delivers(store: &Store) -> bool {
-    let oldest = store.oldest_notification().await;
-    store.failing_targets().is_empty()
-        && oldest
-            .is_ok_and(|time| time.is_none_or(|time| Timestamp::now().duration_since(time) < LATE))
+async fn delivers(store: &Store, outboxes: &[String]) -> bool {
+    for outbox in outboxes {
+        let oldest = store.next_notification(outbox, &[]).await;
+        let is_prompt = oldest.is_ok_and(|row| {
+            row.is_none_or(|row| Timestamp::now().duration_since(row.created) < LATE)
+        });
+        if !is_prompt || store.failing_targets().contains(outbox) {
+            return false;
+        }
+    }
+    true
 }
 
 #[cfg(test)]

@@ -1,15 +1,19 @@
 //! Notifications: what needs a person, sent where that person reads.
 //!
 //! ```text
-//! alerts and reports ─► changes ─► claims ─► pacing ─► outbox ─► sender ─► targets/…
+//! alerts and reports ─► failover ─► changes ─► claims ─► pacing ─► outbox ─► sender ─► targets/…
 //! ```
 //!
-//! `notifier` takes these steps and stores their state with the outbox in one transaction.
+//! `notifier` takes these steps for each `audience`, and stores their state with the outbox in one
+//! transaction.
 
-mod address;
+pub mod address;
 pub mod attempt;
+pub(crate) mod audience;
 mod changes;
 mod claims;
+pub mod committed;
+mod failover;
 pub mod heartbeat;
 mod http;
 pub mod notification;

@@ -16,11 +16,12 @@ use windlass_engine::outcome::Outcome;
 use windlass_model::ids::ClusterName;
 use windlass_report::report::alert::AlertKind;
 
+use super::audience::{AudienceSlot, NotifyAudience, PollVerdict};
 use super::changes::{AnnouncedState, Announcement, ClusterPoll};
-use super::claims::claim_at_broker;
+use super::claims::{ClaimBacklog, ClaimingWorker};
+use super::failover::{FailoverHold, WorkerSituation};
 use super::pacing::{PacingRules, PacingState};
 use super::printed::unquote;
-use crate::config::NotifyConfig;
 use crate::overview::ClusterOverview;
 use crate::overview::deployment::is_deploying;
 use crate::overview::known::KnownCluster;
@@ -28,32 +29,35 @@ use crate::periodic::PeriodicTask;
 use crate::worker_state::Api;
 
 const POLL: Duration = Duration::from_secs(2);
-
-/// What the last poll found.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum PollVerdict {
-    Well,
-    Alerts,
-    Failed,
-}
+const WORKER_ROLE: &str = "windlass-worker";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Stored {
+    /// For the targets of `worker.yaml`.
+    #[serde(flatten)]
+    local: AudienceState,
+    #[serde(default)]
+    committed: BTreeMap<String, AudienceState>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct AudienceState {
     clusters: BTreeMap<String, AnnouncedState>,
     pacing: PacingState,
+    #[serde(default)]
+    backlogs: BTreeMap<String, ClaimBacklog>,
 }
 
 pub(crate) struct Notifier {
     api: Arc<Api>,
-    targets: Vec<String>,
-    rules: PacingRules,
-    success: bool,
+    slots: Vec<watch::Receiver<AudienceSlot>>,
+    public_url: Option<String>,
     /// For the clusters that several workers share.
     claims: BTreeMap<ClusterName, Arc<dyn SharedStore>>,
+    holds: BTreeMap<ClusterName, FailoverHold>,
     started: Timestamp,
-    is_first_pass: bool,
-    /// Changes after every poll, which wakes the senders and the heartbeat.
-    polled: watch::Sender<PollVerdict>,
+    /// Those that `forget_removed` kept last.
+    outboxes: Option<Vec<String>>,
 }
 
 impl PeriodicTask for Notifier {
@@ -61,89 +65,175 @@ impl PeriodicTask for Notifier {
     const RETRY: Duration = POLL;
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
-        if std::mem::take(&mut self.is_first_pass)
-            && let Err(error) = self
-                .api
-                .store
-                .drop_notifications_except(&self.targets)
-                .await
-        {
-            tracing::warn!(%error, "cannot drop the notifications of removed targets");
+        let mut audiences = Vec::new();
+        let mut are_all_read = true;
+        for slot in &self.slots {
+            match &*slot.borrow() {
+                AudienceSlot::Present(audience) => audiences.push(Arc::clone(audience)),
+                AudienceSlot::Unread => are_all_read = false,
+                AudienceSlot::Absent => {}
+            }
         }
-        let verdict = self.poll().await;
-        self.polled
-            .send_replace(*verdict.as_ref().unwrap_or(&PollVerdict::Failed));
-        verdict.context("cannot check what needs a notification")?;
+        let mut result = Ok(());
+        if are_all_read {
+            result = self.forget_removed(&audiences).await;
+        }
+        for audience in audiences {
+            let verdict = self.poll(&audience).await;
+            audience
+                .polled
+                .send_replace(*verdict.as_ref().unwrap_or(&PollVerdict::Failed));
+            result = result.and(verdict.map(drop));
+        }
+        result.context("cannot check what needs a notification")?;
         Ok(POLL)
     }
 }
 
 impl Notifier {
     pub(crate) fn new(
-        config: &NotifyConfig,
+        slots: Vec<watch::Receiver<AudienceSlot>>,
         public_url: Option<&str>,
         api: Arc<Api>,
         claims: BTreeMap<ClusterName, Arc<dyn SharedStore>>,
     ) -> Self {
         Self {
             api,
-            targets: config.targets.iter().map(|own| own.name()).collect(),
-            rules: PacingRules {
-                quiet: config.quiet,
-                zone: config.zone(),
-                per_hour: usize::from(config.per_hour.value),
-                public_url: public_url.map(str::to_owned),
-            },
-            success: config.success,
+            slots,
+            public_url: public_url.map(str::to_owned),
             claims,
+            holds: BTreeMap::new(),
             started: Timestamp::now(),
-            is_first_pass: true,
-            polled: watch::Sender::new(PollVerdict::Failed),
+            outboxes: None,
         }
     }
 
-    pub(crate) fn polls(&self) -> watch::Receiver<PollVerdict> {
-        self.polled.subscribe()
+    /// After a downgrade the state may be unreadable; open alerts are then announced again.
+    async fn stored(&self) -> anyhow::Result<Stored> {
+        let text = self.api.store.notification_state().await?;
+        Ok(text
+            .and_then(|text| serde_json::from_str(&text).ok())
+            .unwrap_or_default())
     }
 
-    /// The value before the first poll is `Failed` too, so the time tells that one apart.
-    fn log_once(&self, error: &anyhow::Error) {
-        let is_early = Timestamp::now().duration_since(self.started).as_secs() < 10;
-        if is_early || *self.polled.borrow() != PollVerdict::Failed {
-            let error = format!("{error:#}");
-            tracing::error!(error, "cannot check what needs a notification");
+    /// Drops the notifications of removed targets, and the state of a removed `notify.yaml`.
+    async fn forget_removed(&mut self, audiences: &[Arc<NotifyAudience>]) -> anyhow::Result<()> {
+        let outboxes: Vec<_> = audiences.iter().flat_map(|own| own.outboxes()).collect();
+        if self.outboxes.as_ref() == Some(&outboxes) {
+            return Ok(());
         }
+        self.api.store.drop_notifications_except(&outboxes).await?;
+        let mut stored = self.stored().await?;
+        stored.committed.retain(|name, _| {
+            audiences
+                .iter()
+                .flat_map(|own| &own.cluster)
+                .any(|own| own.as_str() == name)
+        });
+        let batch = NotificationBatch {
+            state: serde_json::to_string(&stored)?,
+            ..NotificationBatch::default()
+        };
+        self.api.store.add_notifications(batch).await?;
+        self.outboxes = Some(outboxes);
+        Ok(())
     }
 
-    async fn poll(&self) -> anyhow::Result<PollVerdict> {
-        let store = &self.api.store;
-        // After a downgrade the state may be unreadable; open alerts are then announced again.
-        let before = store.notification_state().await?;
-        let before = before.and_then(|text| serde_json::from_str::<Stored>(&text).ok());
-        let before = before.unwrap_or_default();
-        let mut state = before.clone();
-        let is_watched = |name: &String| self.api.clusters.contains(name.as_str());
-        state.clusters.retain(|name, _| is_watched(name));
+    async fn poll(&mut self, audience: &NotifyAudience) -> anyhow::Result<PollVerdict> {
+        let before = self.stored().await?;
+        let mut stored = before.clone();
+        let (state, clusters) = match &audience.cluster {
+            Some(own) => (
+                stored.committed.entry(own.to_string()).or_default(),
+                [own.clone()].into(),
+            ),
+            None => (&mut stored.local, self.api.clusters.clone()),
+        };
+        state
+            .clusters
+            .retain(|name, _| self.api.clusters.contains(name.as_str()));
+        state
+            .backlogs
+            .retain(|name, _| self.api.clusters.contains(name.as_str()));
         let (mut found, mut verdict) = (Vec::new(), PollVerdict::Well);
-        for cluster in &self.api.clusters {
+        for cluster in &clusters {
             let announced = state.clusters.entry(cluster.to_string());
-            let announced = announced.or_insert_with(|| AnnouncedState::new(self.started));
-            let (more, own) = self.poll_cluster(cluster, announced).await?;
-            found.extend(more);
+            let announced = announced.or_insert_with(|| AnnouncedState::new(audience.since));
+            let (more, own) = self.poll_cluster(audience, cluster, announced).await?;
+            let backlog = state.backlogs.entry(cluster.to_string()).or_default();
+            found.extend(self.claim(audience, cluster, backlog, more).await?);
             verdict = verdict.max(own);
         }
-        let (send, held) = state.pacing.pace(&self.rules, found, Timestamp::now());
-        if state != before || !send.is_empty() {
+        let rules = PacingRules {
+            quiet: audience.config.quiet,
+            zone: audience.config.zone(),
+            per_hour: usize::from(audience.config.per_hour.value),
+            public_url: self.public_url.clone(),
+        };
+        let (send, held) = state.pacing.pace(&rules, found, Timestamp::now());
+        if stored != before || !send.is_empty() {
             let bodies = send.iter().map(serde_json::to_string);
             let batch = NotificationBatch {
-                state: serde_json::to_string(&state)?,
-                targets: self.targets.clone(),
+                state: serde_json::to_string(&stored)?,
+                targets: audience.outboxes(),
                 bodies: bodies.collect::<Result<_, _>>()?,
                 held,
             };
-            store.add_notifications(batch).await?;
+            self.api.store.add_notifications(batch).await?;
         }
         Ok(verdict)
+    }
+
+    /// Returns what this worker sends now, of `found` and of the backlog.
+    async fn claim(
+        &self,
+        audience: &NotifyAudience,
+        cluster: &ClusterName,
+        backlog: &mut ClaimBacklog,
+        found: Vec<Announcement>,
+    ) -> anyhow::Result<Vec<Announcement>> {
+        let shared = self.claims.get(cluster);
+        let Some(shared) = shared.filter(|_| !audience.config.targets.is_empty()) else {
+            return Ok(found);
+        };
+        let (store, now) = (&self.api.store, Timestamp::now());
+        backlog.add(found, now);
+        let mut has_delivered = false;
+        for outbox in audience.outboxes() {
+            has_delivered |= store.next_notification(&outbox, &[]).await?.is_none()
+                && !store.failing_targets().contains(&outbox);
+        }
+        if !backlog.needs_broker(has_delivered) || !audience.is_usable() {
+            return Ok(Vec::new());
+        }
+        let name = store.worker().await?;
+        let worker = ClaimingWorker {
+            name: &name,
+            has_delivered,
+            now,
+        };
+        let record = if audience.cluster.is_some() {
+            "committed-claims"
+        } else {
+            "claims"
+        };
+        let claimed = backlog.settle_at(&**shared, record, worker).await;
+        Ok(claimed.unwrap_or_else(|error| {
+            tracing::warn!(error, "cannot claim notifications");
+            backlog.without_broker(self.api.live.surveys().get(cluster).broker_away, now)
+        }))
+    }
+
+    fn situation(&self, known: &KnownCluster) -> WorkerSituation {
+        let nodes = known
+            .nodes()
+            .into_iter()
+            .flat_map(|survey| survey.model.nodes.values());
+        WorkerSituation {
+            started: self.started,
+            broker_away: known.survey.broker_away,
+            has_peers: nodes.filter(|node| node.has_role(WORKER_ROLE)).count() > 1,
+        }
     }
 
     /// Reminders of a refusal are made from its alert.
@@ -156,17 +246,19 @@ impl Notifier {
     }
 
     async fn poll_cluster(
-        &self,
+        &mut self,
+        audience: &NotifyAudience,
         cluster: &ClusterName,
         announced: &mut AnnouncedState,
     ) -> anyhow::Result<(Vec<Announcement>, PollVerdict)> {
         let store = &self.api.store;
         let newest = store.report_stored_last(cluster).await?.unwrap_or(0);
         let overview = self.overview(cluster).await;
-        let overview = overview.inspect_err(|error| self.log_once(error)).ok();
+        let overview = overview.inspect_err(|error| log_once(audience, error)).ok();
         let is_held = overview
             .as_ref()
             .is_some_and(|overview| is_premature(&overview.known, announced));
+        let situation = overview.as_ref().map(|own| self.situation(&own.known));
         let mut alerts = overview.map(|own| own.alerts);
         let verdict = match &alerts {
             Some(alerts) if alerts.firing().next().is_none() => PollVerdict::Well,
@@ -188,26 +280,35 @@ impl Notifier {
             announced.report = newest;
         }
         let now = Timestamp::now();
-        let mut found = announced.advance(&ClusterPoll {
+        if self.claims.contains_key(cluster)
+            && let Some((alerts, situation)) = alerts.as_mut().zip(situation)
+        {
+            let hold = self.holds.entry(cluster.clone()).or_default();
+            hold.apply(alerts, situation, now);
+        }
+        let found = announced.advance(&ClusterPoll {
             cluster: cluster.as_str(),
             alerts: alerts.as_ref(),
             reports: &reports,
             now,
-            public_url: self.rules.public_url.as_deref(),
-            success: self.success,
+            public_url: self.public_url.as_deref(),
+            success: audience.config.success,
         });
         // After a start nothing is known yet, which is no good news.
         let verdict = match announced.is_open() || !self.api.ready.load(Ordering::Acquire) {
             true => verdict.max(PollVerdict::Alerts),
             false => verdict,
         };
-        if let Some(shared) = self.claims.get(cluster)
-            && !found.is_empty()
-            && !self.targets.is_empty()
-        {
-            found = claim_at_broker(&**shared, &store.worker().await?, found, now).await;
-        }
         Ok((found, verdict))
+    }
+}
+
+/// The value before the first poll is `Failed` too, so the time tells that one apart.
+fn log_once(audience: &NotifyAudience, error: &anyhow::Error) {
+    let is_early = Timestamp::now().duration_since(audience.since).as_secs() < 10;
+    if is_early || *audience.polled.borrow() != PollVerdict::Failed {
+        let error = format!("{error:#}");
+        tracing::error!(error, "cannot check what needs a notification");
     }
 }
 

@@ -12,8 +12,8 @@ use windlass_adapters::store::{Store, StoreError};
 use windlass_model::backoff;
 
 use super::attempt::{NotifyError, SendOptions, SendRetry, ServedRecipients};
+use super::audience::PollVerdict;
 use super::notification::Notification;
-use super::notifier::PollVerdict;
 use super::targets::TargetConfig;
 
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
@@ -30,6 +30,7 @@ pub(super) const LATE: SignedDuration = SignedDuration::from_mins(10);
 
 pub(crate) struct OutboxSender {
     pub(crate) store: Store,
+    pub(crate) outbox: String,
     pub(crate) target: TargetConfig,
     pub(crate) options: SendOptions,
 }
@@ -50,14 +51,14 @@ impl OutboxSender {
         mut polls: watch::Receiver<PollVerdict>,
         stop: CancellationToken,
     ) {
-        let target = self.target.name();
+        let target = self.outbox.as_str();
         let mut postponed: BTreeMap<i64, (Instant, Progress)> = BTreeMap::new();
         while !stop.is_cancelled() {
             let not_due: Vec<i64> = postponed
                 .iter()
                 .filter_map(|(id, (due, _))| (*due > Instant::now()).then_some(*id))
                 .collect();
-            match self.store.next_notification(&target, &not_due).await {
+            match self.store.next_notification(target, &not_due).await {
                 Ok(Some(row)) => {
                     for (_, (_, earlier)) in postponed.range_mut(..row.id) {
                         earlier.overtaken = true;
@@ -85,7 +86,7 @@ impl OutboxSender {
         progress: &mut Progress,
         stop: &CancellationToken,
     ) -> Option<Duration> {
-        let target = self.target.name();
+        let target = self.outbox.as_str();
         let (mut failures, mut refusals) = (0, 0);
         let result = loop {
             let age = Timestamp::now().duration_since(row.created);
@@ -124,7 +125,7 @@ impl OutboxSender {
             }
         };
         if result == DeliveryResult::Dropped {
-            let next = format!("windlass notify test {target}");
+            let next = format!("windlass notify test {}", self.target.name());
             tracing::error!(
                 target,
                 next,
@@ -141,8 +142,8 @@ impl OutboxSender {
     }
 
     async fn record(&self, row: &OutboxRow, result: DeliveryResult) -> Result<(), StoreError> {
-        let target = self.target.name();
-        self.store.record_delivery(&target, row.id, result).await
+        let target = self.outbox.as_str();
+        self.store.record_delivery(target, row.id, result).await
     }
 }
 

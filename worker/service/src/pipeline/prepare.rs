@@ -24,6 +24,8 @@ use windlass_render::check::located;
 use windlass_render::component::{self, Components};
 use windlass_render::render::{self, component_test_runner};
 
+use crate::notify::committed;
+
 /// Kept from one commit to the next, so that a small change repeats little work.
 #[derive(Debug, Default)]
 pub struct PipelineCache {
@@ -81,6 +83,11 @@ pub fn model_despite_pin(snapshot: &Snapshot) -> Option<Arc<Model>> {
     model::load(snapshot).model
 }
 
+/// The mistakes in files that configure the workers, and so are not in the model.
+pub(crate) fn worker_findings(snapshot: &Snapshot) -> Findings {
+    committed::check(snapshot)
+}
+
 /// Loads, cross-checks and renders. Blocks for as long as that takes.
 pub fn render(
     snapshot: Arc<Snapshot>,
@@ -107,6 +114,7 @@ pub(super) fn render_with(
     );
     findings.extend(loaded.findings);
     findings.extend(wrong);
+    findings.extend(worker_findings(&snapshot));
     let mut rendered = None;
     if let Some(model) = loaded.model.filter(|_| !findings.has_errors()) {
         findings.extend(repository::add(

@@ -63,6 +63,8 @@ pub(super) fn serve(mut input: impl Read, mut output: impl Write) -> Result<()> 
     let snapshot = read_snapshot(&mut input)?;
     let (loaded, (components, _)) =
         rayon::join(|| model::load(&snapshot), || component::load(&snapshot));
+    // A webhook's template can be endless too.
+    drop(super::prepare::worker_findings(&snapshot));
     ipc::write(&mut output, &(), [])?;
     let materials = read_secrets(input)?;
     let model = loaded.model.ok_or(ErrorKind::InvalidData)?;

@@ -10,6 +10,7 @@ use windlass_render::component;
 use windlass_render::render::{self, component_test_runner};
 
 use super::sandbox_protocol::{self, RenderRequest, RenderResponse};
+use crate::pipeline::prepare::worker_findings;
 
 /// The hidden command that renders a request.
 pub const COMMAND: &str = "render-request";
@@ -25,6 +26,7 @@ pub fn run(input: impl Read, output: impl Write) -> anyhow::Result<()> {
         rayon::join(|| model::load(&snapshot), || component::load(&snapshot));
     response.findings = loaded.findings;
     response.findings.extend(wrong);
+    response.findings.extend(worker_findings(&snapshot));
     if let Some(model) = loaded.model.filter(|_| !response.findings.has_errors()) {
         let materials = stand_ins.materials(&model, &snapshot);
         let inputs = render::Inputs {

@@ -8,6 +8,7 @@
 //! does not know it, cannot change what another one has opened since.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -48,25 +49,40 @@ pub struct BrokerSharedStore {
     settings: Settings,
     /// The routing key, which also names the queue.
     route: String,
+    /// The last attempt to open it failed, or its caller gave up.
+    has_failed: AtomicBool,
 }
 
 impl BrokerSharedStore {
     pub fn new(settings: Settings, cluster: ClusterName) -> Self {
         let route = topology::shared_store_key(&cluster);
-        Self { settings, route }
+        Self {
+            settings,
+            route,
+            has_failed: AtomicBool::new(false),
+        }
     }
 
     /// Records apart from those of the orders, which a worker may have open for minutes.
     pub fn of_notifications(settings: Settings, cluster: &ClusterName) -> Self {
         let route = topology::notifications_key(cluster);
-        Self { settings, route }
+        Self {
+            settings,
+            route,
+            has_failed: AtomicBool::new(false),
+        }
     }
 }
 
 impl ports::SharedStore for BrokerSharedStore {
     fn open(&self) -> BoxFuture<'_, Result<Option<Box<dyn ports::LockedStore>>, String>> {
         Box::pin(async {
+            if self.has_failed.swap(true, Ordering::Relaxed) {
+                // A dead first node would use up the caller's time in every attempt.
+                self.settings.move_on();
+            }
             let opened = Open::of(&self.settings, &self.route).await?;
+            self.has_failed.store(false, Ordering::Relaxed);
             Ok(opened.map(|open| Box::new(open) as Box<dyn ports::LockedStore>))
         })
     }

@@ -25,7 +25,7 @@ macro_rules! kinds {
             $($key: Option<$key::$kind>,)*
         }
 
-        const KINDS: &[&str] = &[$(stringify!($key)),*];
+        pub const KINDS: &[&str] = &[$(stringify!($key)),*];
 
         impl TargetConfig {
             fn kinds(&self) -> Vec<(&'static str, &dyn TargetKind)> {

@@ -1,6 +1,9 @@
 use std::path::Path;
 
+use windlass_model::snapshot::Snapshot;
+
 use crate::config::{Config, ConfigError, read};
+use crate::notify::committed;
 
 /// `notify` is in line 2, and its first key in line 3.
 pub(super) fn parsed(notify: &str) -> Result<Config, ConfigError> {
@@ -15,9 +18,17 @@ pub(super) fn parsed(notify: &str) -> Result<Config, ConfigError> {
 fn the_examples_of_the_manual_are_valid_and_their_files_are_found() {
     let manual = windlass_tests::manual::page("notifications");
     let examples: Vec<_> = manual.split("```yaml\n").skip(1).collect();
-    assert!(examples.len() >= 3);
+    assert!(examples.len() >= 2);
     for example in examples {
         let example = example.split("```").next().unwrap();
+        if example.starts_with("# notify.yaml") {
+            let snapshot = Snapshot::of_texts("c", [(committed::FILE, example)]);
+            assert_eq!(
+                committed::secret_paths(&snapshot).len(),
+                example.matches(".age").count()
+            );
+            continue;
+        }
         let mut notify = parsed(example).unwrap().notify.unwrap().value;
         let files = notify.files();
         assert_eq!(

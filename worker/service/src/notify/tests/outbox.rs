@@ -9,8 +9,8 @@ use windlass_adapters::store::notifications::{NotificationBatch, StoreExt as _};
 
 use super::config::parsed;
 use crate::notify::attempt::{SendOptions, SendRetry};
+use crate::notify::audience::PollVerdict;
 use crate::notify::notification::Notification;
-use crate::notify::notifier::PollVerdict;
 use crate::notify::sender::OutboxSender;
 use crate::notify::targets::{TargetConfig, TargetConfigExt as _};
 
@@ -67,13 +67,19 @@ async fn what_has_expired_or_lost_its_target_is_dropped_and_counted() {
     let (_listener, target) = silent(WEBHOOK);
     let sender = OutboxSender {
         store: store.clone(),
+        outbox: target.name(),
         target,
         options: SendOptions::new(None),
     };
     let (_polled, polls) = watch::channel(PollVerdict::Well);
     let sending = tokio::spawn(sender.run(polls, CancellationToken::new()));
     let emptied = async {
-        while store.oldest_notification().await.unwrap().is_some() {
+        while store
+            .next_notification("webhook", &[])
+            .await
+            .unwrap()
+            .is_some()
+        {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };

@@ -5,7 +5,7 @@ use windlass_adapters::store::Store;
 use windlass_adapters::store::notifications::StoreExt as _;
 use windlass_report::report::times::moment;
 
-/// Safe as HTML: a target's name has only letters, digits, `-` and `_`.
+/// Safe as HTML: a target's name has only letters, digits, `-`, `_` and `/`.
 pub(super) async fn warnings(store: &Store) -> Vec<String> {
     let muted = store.muted_until().await.ok().flatten().map(|until| {
         let until = moment(until, &Zoned::now());
