@@ -11,6 +11,8 @@ use crate::finding::{Finding, Findings, Location};
 use crate::snapshot::{MAX_FILE_BYTES, Snapshot, SnapshotEntry, not_text};
 use crate::yaml::{did_you_mean, nearest};
 
+/// The files outside of all folders that Windlass reads.
+const TOP_FILES: [&str; 2] = ["cluster.yaml", "notify.yaml"];
 /// Folders with one definition a file.
 pub(super) const DEFINITION_FOLDERS: [&str; 5] =
     ["nodes", "sites", "zones", "forwards", "certificates"];
@@ -182,7 +184,7 @@ pub fn is_taken(kind: &str) -> bool {
 
 /// Whether Windlass reads this file of any repository; `brought_folders` has the others.
 pub fn is_read(path: &str) -> bool {
-    path == "cluster.yaml" || is_known(folder(path))
+    TOP_FILES.contains(&path) || is_known(folder(path))
 }
 
 pub(super) fn pointer(path: &str) -> Finding {
@@ -270,12 +272,12 @@ fn misplaced<'a>(path: &'a str, reported: &mut Option<&'a str>) -> Option<Findin
 
 fn misplaced_at_top(path: &str) -> Option<Finding> {
     let is_yaml = path.ends_with(".yaml") || path.ends_with(".yml");
-    if path == "cluster.yaml" || path.starts_with('.') || !is_yaml {
+    if TOP_FILES.contains(&path) || path.starts_with('.') || !is_yaml {
         return None;
     }
     let finding =
         Finding::warning(codes::UNKNOWN_FILE, "nothing reads this file").at(Location::file(path));
-    Some(match nearest(path, ["cluster.yaml"]) {
+    Some(match nearest(path, TOP_FILES) {
         Some(name) => finding.hint(format!("did you mean `{name}`?")),
         None => finding.hint(format!(
             "move it to one of the folders {}",
