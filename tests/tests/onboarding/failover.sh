@@ -88,7 +88,7 @@ define() {
     windlass backup enable
     setsid -f "$lab/webhook.py" "$DESK" 8099 ~/alerts </dev/null >/dev/null 2>&1
     eventually test -e ~/alerts
-    echo "http://$DESK:8099/" | windlass notify add webhook
+    echo "http://$DESK:8099/" | windlass notify add webhook --unencrypted
     grep '^test' ~/alerts
 }
 
