@@ -65,7 +65,7 @@ define_notes() {
     printf '%s\n' 'FROM postgres:15' 'USER postgres' 'CMD ["/start"]' >../notes/db.Dockerfile
     cat >../notes/compose.yaml <<'END'
 services:
-  web: { build: ., ports: ["8000"], volumes: ["pages:/data"], stop_grace_period: 1s }
+  web: { build: ., ports: ["9002:8000"], volumes: ["pages:/data"], stop_grace_period: 1s }
   pg:
     build: { context: ., dockerfile: db.Dockerfile }
     environment: { POSTGRES_USER: notes, POSTGRES_PASSWORD: not-a-secret }
@@ -75,7 +75,7 @@ END
     windlass app add ../notes/compose.yaml --host notes.example.org --no-guess --service web --health / | enter_records
 }
 
-notes_sql() { windlass app exec notes pg -- env PGPASSWORD=not-a-secret psql -At -U notes postgres -c "$1" </dev/null; }
+notes_sql() { windlass app exec notes pg -- sh -c 'PGPASSWORD=not-a-secret psql -At -v ON_ERROR_STOP=1 -U notes postgres' <<<"$1"; }
 
 define() {
     git config --global user.name You

@@ -9,6 +9,17 @@ use crate::collect::CollectMap as _;
 /// The component's name and its role.
 pub const DNS_FAILOVER: &str = "dns-failover";
 
+/// Below a country's domain, these are usually a registry's, as in `co.uk`.
+const REGISTRY_LABELS: [&str; 9] = ["ac", "co", "com", "edu", "gov", "ne", "net", "or", "org"];
+
+/// Whether the host looks like the apex of a zone, which cannot be a CNAME.
+pub fn is_bare_domain(host: &str) -> bool {
+    match Vec::from_iter(host.split('.')).as_slice() {
+        [_, second, top] => top.len() == 2 && REGISTRY_LABELS.contains(second),
+        labels => labels.len() < 3,
+    }
+}
+
 pub struct FailoverZone {
     pub name: String,
     /// The name servers' addresses by host name. The names lie beside the zone, so they need no glue.

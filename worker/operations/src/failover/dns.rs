@@ -1,9 +1,11 @@
 //! The part of `windlass failover enable` that takes a dead edge out of DNS.
 
 use std::collections::BTreeSet;
+use std::net::ToSocketAddrs as _;
 
 use anyhow::Result;
 use windlass_model::model::dns_failover::{DNS_FAILOVER, FailoverZone, FixedAddresses};
+use windlass_model::model::names::is_under;
 use windlass_model::model::record_set::relative;
 use windlass_model::model::{Model, RecordType, address_of, derive, edge_networks, zone_of};
 use windlass_model::pin::CLUSTER;
@@ -52,12 +54,27 @@ pub(super) fn enable(
 
 /// Makes the hosts aliases. In the repository's own zones, their targets must be served first.
 pub(super) fn publish(change: &mut RepoChange) -> Result<()> {
-    let Some(zone) = FailoverZone::of(&*change.model()?) else {
+    let model = change.model()?;
+    let is_ours = |zone: &FailoverZone| {
+        model
+            .zones
+            .keys()
+            .any(|it| is_under(&zone.name, it.as_str()))
+    };
+    let is_ready = |zone: &FailoverZone| model.zones.is_empty() || is_ours(zone) || resolves(zone);
+    let Some(zone) = FailoverZone::of(&model).filter(is_ready) else {
         return Ok(());
     };
     change.edit(CLUSTER, |text| {
         yaml_edit::set(text, &["edge", "aliases"], &zone.name)
     })
+}
+
+/// Whether the owner's resolver leads a name in the zone to one of its nodes.
+fn resolves(zone: &FailoverZone) -> bool {
+    let found = (format!("www.{}.", zone.name), 0).to_socket_addrs();
+    let mut addresses = found.into_iter().flatten();
+    addresses.any(|found| zone.servers.values().any(|own| own.contains(&found.ip())))
 }
 
 /// The records that the owner must change after `publish`, and the hosts that do not fail over.
@@ -78,6 +95,10 @@ pub(super) fn advice(session: &Checkout, model: &Model) -> String {
         text += &table;
     }
     text += &paragraph("Verify DNS failover with `windlass doctor --dns`.");
+    if model.cluster.edge.aliases.is_none() {
+        return text
+            + &paragraph("Then run `windlass failover enable` again, so that the hosts use it.");
+    }
     let hosts = model.sites.values().flat_map(|site| site.held());
     let at_provider = hosts
         .map(|host| host.as_str())
@@ -85,7 +106,7 @@ pub(super) fn advice(session: &Checkout, model: &Model) -> String {
     for (hosts, why) in [
         (
             BTreeSet::from_iter(at_provider),
-            ": at a provider only a CNAME fails over, and a bare domain cannot be one. Send visitors to a name such as www, or see `windlass help dns-failover`.",
+            ": at a provider only a CNAME fails over, which neither a bare domain nor a site with `dns: { manage: false }` gets. Send visitors to a name such as www, or see `windlass help dns-failover`.",
         ),
         (
             fixed_hosts(model, FixedAddresses::Signed),

@@ -311,7 +311,7 @@ impl Installation<'_> {
         }
         if !former.is_empty() {
             self.session.console().error(&clean_lines(&format!(
-                "warning: nothing can be copied from the former worker on {}. The new one lacks its worker.yaml, \
+                "warning: nothing can be copied from the former worker on {}. The new one lacks its worker.yaml with any notification targets, \
                  its files in /etc/windlass/worker, and commits that you have not pulled.",
                 former.join(", ")
             )));

@@ -4,16 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use windlass_model::model::dns_failover::FailoverZone;
+use windlass_model::model::dns_failover::{FailoverZone, is_bare_domain};
 use windlass_model::model::names::is_under;
 use windlass_model::model::{Model, RecordType, address_of, derive, edge_networks, zone_of};
 use windlass_report::report::terminal::Layout;
 
 /// Values by name and type. An empty set means that there must be no such record.
 pub type OwnerRecords = BTreeMap<(String, RecordType), BTreeSet<String>>;
-
-/// Below a country's domain, these are usually a registry's, as in `co.uk`.
-const REGISTRY_LABELS: [&str; 9] = ["ac", "co", "com", "edu", "gov", "ne", "net", "or", "org"];
 
 pub fn needed(model: &Model) -> OwnerRecords {
     let mut records = without_failover(model);
@@ -43,14 +40,6 @@ pub fn needed(model: &Model) -> OwnerRecords {
         }
     }
     records
-}
-
-/// Whether the host looks like the apex of a zone, which cannot be a CNAME.
-fn is_bare_domain(host: &str) -> bool {
-    match Vec::from_iter(host.split('.')).as_slice() {
-        [_, second, top] => top.len() == 2 && REGISTRY_LABELS.contains(second),
-        labels => labels.len() < 3,
-    }
 }
 
 fn set_addresses(records: &mut OwnerRecords, host: &str, addresses: &[IpAddr]) {

@@ -52,7 +52,7 @@ type Found = (RoutedAddress, bool);
 pub(super) enum Urgency {
     /// The addresses of dead nodes, unless public DNS lists them.
     Fresh,
-    /// Every address that public DNS does not list.
+    /// Every address that public DNS does not list, or whose node is up.
     HasWaited,
     /// Every address: a validation that may fail is better than an expired certificate.
     Expiring,
@@ -158,7 +158,11 @@ impl Http01Preflight {
                 What::Wrong => false,
                 What::Silence if !answers || !*is_known => false,
                 What::Silence if over_ipv4 && address.is_ipv6() => true,
-                What::Silence if is_published => urgency == Urgency::Expiring,
+                // A node that is up may be silent only from here, as behind NAT without hairpinning.
+                What::Silence if is_published => {
+                    urgency == Urgency::Expiring
+                        || has_waited && way.node.is_some() && !is_away(wanted, way).await
+                }
                 What::Silence => has_waited || is_away(wanted, way).await,
             };
             if is_excused {

@@ -144,6 +144,10 @@ impl ClaimBacklog {
         if now.duration_since(since).abs() < FAILOVER {
             return Vec::new();
         }
+        self.take_unclaimed(now)
+    }
+
+    pub(super) fn take_unclaimed(&mut self, now: Timestamp) -> Vec<Announcement> {
         self.unclaimed
             .extend(self.waiting.iter().map(|own| (own.key.clone(), now)));
         // The next failure may be another failover.

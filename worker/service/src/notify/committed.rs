@@ -8,7 +8,7 @@ use anyhow::{Context as _, anyhow};
 use windlass_adapters::secrets::age;
 use windlass_model::codes::definitions::WRONG_VALUE;
 use windlass_model::encrypted_secrets;
-use windlass_model::finding::{Finding, Findings, Location};
+use windlass_model::finding::{Finding, Findings, Location, Severity};
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
 use windlass_model::yaml::{self, At};
@@ -83,7 +83,14 @@ pub fn check(snapshot: &Snapshot) -> Findings {
     let mut config = match parse(snapshot) {
         Ok(Some(config)) => config,
         Ok(None) => return Findings::default(),
-        Err(findings) => return findings,
+        Err(findings) if is_ours(snapshot) => return findings,
+        Err(findings) => {
+            let warning = |finding: &Finding| Finding {
+                severity: Severity::Warning,
+                ..finding.clone()
+            };
+            return findings.iter().map(warning).collect();
+        }
     };
     let mut files = Vec::new();
     for target in &mut config.targets {
@@ -99,6 +106,12 @@ pub fn check(snapshot: &Snapshot) -> Findings {
     files.extend(config.heartbeat.map(|own| own.with(own.url_file.clone())));
     files.retain(|file| armored(snapshot, &file.value).is_none());
     files.iter().map(|file| missing(snapshot, file)).collect()
+}
+
+/// Earlier releases ignored the file, so a repository may have one for another tool.
+fn is_ours(snapshot: &Snapshot) -> bool {
+    let text = String::from_utf8_lossy(snapshot.file(FILE).unwrap_or_default());
+    text.contains("target") || text.contains("heartbeat")
 }
 
 /// The paths of the secrets that the file uses.

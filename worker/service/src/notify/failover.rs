@@ -42,7 +42,7 @@ impl FailoverHold {
             || self.0.values().any(|since| is_within(*since, FAILOVER));
         let is_reconnecting = worker
             .broker_away
-            .is_some_and(|since| is_within(since, FAILOVER));
+            .is_some_and(|since| worker.has_peers && is_within(since, FAILOVER));
         for alert in &mut alerts.open {
             alert.silenced |= match alert.key.kind {
                 AlertKind::BrokerAway => is_settling || is_reconnecting,

@@ -193,7 +193,9 @@ impl Notifier {
         found: Vec<Announcement>,
     ) -> anyhow::Result<Vec<Announcement>> {
         let shared = self.claims.get(cluster);
-        let Some(shared) = shared.filter(|_| !audience.config.targets.is_empty()) else {
+        let Some(shared) =
+            shared.filter(|_| !audience.config.targets.is_empty() && audience.is_usable())
+        else {
             return Ok(found);
         };
         let (store, now) = (&self.api.store, Timestamp::now());
@@ -203,7 +205,7 @@ impl Notifier {
             has_delivered |= store.next_notification(&outbox, &[]).await?.is_none()
                 && !store.failing_targets().contains(&outbox);
         }
-        if !backlog.needs_broker(has_delivered) || !audience.is_usable() {
+        if !backlog.needs_broker(has_delivered) {
             return Ok(Vec::new());
         }
         let name = store.worker().await?;
@@ -217,11 +219,16 @@ impl Notifier {
         } else {
             "claims"
         };
-        let claimed = backlog.settle_at(&**shared, record, worker).await;
-        Ok(claimed.unwrap_or_else(|error| {
-            tracing::warn!(error, "cannot claim notifications");
-            backlog.without_broker(self.api.live.surveys().get(cluster).broker_away, now)
-        }))
+        let error = match backlog.settle_at(&**shared, record, worker).await {
+            Ok(own) => return Ok(own),
+            Err(error) => error,
+        };
+        tracing::warn!(error, "cannot claim notifications");
+        let known = KnownCluster::read(&self.api, cluster).await;
+        Ok(match known.map(|known| self.situation(&known)) {
+            Ok(worker) if worker.has_peers => backlog.without_broker(worker.broker_away, now),
+            _ => backlog.take_unclaimed(now),
+        })
     }
 
     fn situation(&self, known: &KnownCluster) -> WorkerSituation {

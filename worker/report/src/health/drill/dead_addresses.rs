@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use windlass_model::ids::NodeName;
+use windlass_model::model::dns_failover::{FailoverZone, FixedAddresses, is_bare_domain};
 use windlass_model::model::http_routing::{Routing, Zones, reach};
 use windlass_model::model::names::{HostName, is_under};
-use windlass_model::model::{Model, RecordType, Zone, derive, zone_of};
+use windlass_model::model::{Model, RecordType, derive, zone_of};
 
 use super::plan::with_role;
-
-const DNS_FAILOVER: &str = "dns-failover";
 
 /// For the loss of any edge, or of `only` that node. Records at a DNS provider are taken to be
 /// those that `doctor --dns` expects.
@@ -19,7 +18,7 @@ pub(super) fn hosts<'a>(model: &'a Model, only: Option<&NodeName>) -> BTreeSet<&
     if edges.len() < 2 || only.is_some_and(|node| !edges.contains(&node)) {
         return BTreeSet::new();
     }
-    let has_aliases = model.cluster.edge.aliases.is_some();
+    let has_aliases = model.cluster.edge.aliases.is_some() && FailoverZone::of(model).is_some();
     let zones = derive::zones(model);
     let aliased = aliased(model, &zones);
     let mut found = BTreeSet::new();
@@ -32,8 +31,8 @@ pub(super) fn hosts<'a>(model: &'a Model, only: Option<&NodeName>) -> BTreeSet<&
         let stays = match reach(model, &zones, &example) {
             Routing::Ways(ways) => {
                 let mut nodes = ways.iter().filter_map(|way| way.node.as_ref());
-                let is_probed =
-                    zone_of(model, &example).is_some_and(|(_, zone)| omits_dead_edges(model, zone));
+                let is_probed = zone_of(model, &example)
+                    .is_some_and(|(_, zone)| FixedAddresses::of(model, zone).is_none());
                 !is_probed
                     && !aliased.contains(name)
                     && nodes.any(|node| only.is_none_or(|only| only == node))
@@ -46,18 +45,6 @@ pub(super) fn hosts<'a>(model: &'a Model, only: Option<&NodeName>) -> BTreeSet<&
         found.extend(stays.then_some(name));
     }
     found
-}
-
-/// Every name server must probe the edges, and a signed answer cannot be changed.
-fn omits_dead_edges(model: &Model, zone: &Zone) -> bool {
-    let keys = zone.vars.get("dnssec").and_then(|vars| vars.get("keys"));
-    let probing = with_role(model, DNS_FAILOVER);
-    keys.is_none_or(|keys| keys.as_array().is_some_and(Vec::is_empty))
-        && zone.secondaries.address.is_empty()
-        && model
-            .nodes_of(zone.answering())
-            .iter()
-            .all(|node| probing.contains(node))
 }
 
 /// The names that the cluster's zones make CNAMEs into `edge.aliases`.
@@ -76,5 +63,5 @@ fn aliased(model: &Model, zones: &Zones<'_>) -> BTreeSet<String> {
 
 /// Whether the host is the apex of its zone, which cannot be a CNAME.
 fn is_bare(model: &Model, host: &str) -> bool {
-    is_under(model.cluster.domain.as_str(), host) || host.matches('.').count() == 1
+    is_under(model.cluster.domain.as_str(), host) || is_bare_domain(host)
 }

@@ -122,7 +122,10 @@ impl SinglePoint {
         let DrillSubject::Service(name) = &self.subject else {
             return None;
         };
-        DUTIES.iter().find(|duty| duty.component == name)
+        // A worker that is only cut off from the nodes still sends alerts.
+        DUTIES
+            .iter()
+            .find(|duty| duty.component == name && self.reason != SoleDependency::Tunnel)
     }
 
     /// `only`: the node that they are limited to.
