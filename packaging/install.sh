@@ -96,6 +96,14 @@ upload() {
     trap - EXIT
 }
 
+# Spares a slow link the program that the machine has. Its SHA-256 is on standard input.
+reuse() {
+    if [ -f "$program" ] && [ "$(sha256sum <"$program")" = "$(cat)  -" ]; then
+        upload <"$program"
+        echo "reused yes"
+    fi
+}
+
 # After a first boot, cloud-init and apt-daily hold apt's locks. apt itself can wait only for that of dpkg.
 apt_get() {
     until printed=$(apt-get -q "$@" 2>&1 </dev/null); do

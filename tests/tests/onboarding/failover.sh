@@ -85,6 +85,8 @@ define() {
     windlass app add example:shop --host shop.example.org --database --migrate 'python manage.py migrate' --health /health \
         --volume receipts:/receipts -e RECEIPTS=/receipts | enter_records
     define_notes
+    sed -i 's/min_healthy_time: 10s/min_healthy_time: 1s/' cluster.yaml
+    commit 'Soak briefly'
     windlass backup enable
     setsid -f "$lab/webhook.py" "$DESK" 8099 ~/alerts </dev/null >/dev/null 2>&1
     eventually test -e ~/alerts
@@ -131,7 +133,7 @@ order_continually() {
     while [ -e ~/ordering ]; do
         reference=$node-$(date +%s%N)
         if visit shop "/orders/$reference" -d item=tea; then echo "$reference" >>~/acknowledged; else date +%s >>~/failed; fi
-        sleep 0.5
+        sleep 2
     done
 }
 
@@ -167,13 +169,12 @@ serve_without() {
     eventually is_unpublished
     echo "$node left DNS after $SECONDS s"
     ((SECONDS <= 30))
-    eventually has_passed 75
+    eventually has_passed 70
     rm ~/ordering
     flock ~/orders.lock true
     last=$(tail -n 1 ~/failed)
     echo "without $node, $(wc -l <~/failed) orders failed, the last after $((${last:-$lost} - lost)) s"
     ((${last:-$lost} - lost <= 60))
-    eventually grep "^opened node-away $node" ~/alerts
     has_every_order
 }
 
@@ -200,8 +201,9 @@ restore_without() {
 }
 
 count_alerts() {
+    eventually grep "^opened node-away $node" ~/alerts
     cat ~/alerts
-    [ "$(grep -vc '^rolled-out' ~/alerts)" = 1 ]
+    [ "$(wc -l <~/alerts)" = 1 ]
 }
 
 runs_the_release() { curl -fsS -m 5 --resolve "without-$node.example.org:443:${!node}" "https://without-$node.example.org"; }

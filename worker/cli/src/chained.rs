@@ -63,7 +63,11 @@ impl WorkerRolls for ChainedRolls<'_> {
         let keeping = async {
             members::keep(session, (&session.nodes(&model)?, &model), wanted.as_ref()).await
         };
-        let kept = runtime()?.block_on(Box::pin(keeping))?;
+        let mut kept = runtime()?.block_on(Box::pin(keeping))?;
+        // Checks fail until the command's later steps are done.
+        for standing in &mut kept.standings {
+            standing.watched.clear();
+        }
         session.output.text(&kept.text(session.output));
         Ok(kept.exit())
     }

@@ -75,14 +75,16 @@ pub async fn site_answers(
 ) -> Vec<SiteAnswer> {
     let mut nodes = site_gates(observed);
     let told = nodes.iter().flat_map(|(_, gates)| gates);
-    let told: BTreeSet<&str> = told.map(|site| site.url).collect();
+    // A site may have got its first certificate since `rendered` was made.
+    let without_scheme = |url| str::split_once(url, "://").map_or(url, |(_, rest)| rest);
+    let told: BTreeSet<&str> = told.map(|site| without_scheme(site.url)).collect();
     let silent = rendered
         .iter()
         .filter(|(node, _)| observed.state(node).is_none());
     nodes.extend(silent.map(|(node, gates)| {
         // A dead machine takes the whole time for each, so there is room for one round.
         let alone = gates.iter().filter_map(SiteGate::of);
-        let alone = alone.filter(|site| !told.contains(site.url));
+        let alone = alone.filter(|site| !told.contains(without_scheme(site.url)));
         (node, alone.take(AT_ONCE_PER_NODE).collect())
     }));
     let probe = |node, gate| {

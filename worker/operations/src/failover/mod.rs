@@ -14,7 +14,7 @@ use windlass_report::report::message::Text;
 
 use crate::app::placement::{choose_network, keep_pinned};
 use crate::checkout::Checkout;
-use crate::remote_worker::{self, InstallOptions, WorkerRolls, push_and_follow};
+use crate::remote_worker::{self, InstallOptions, WorkerRolls, push_head};
 use crate::setup::change::RepoChange;
 use crate::setup::{git, interruption, yaml_edit};
 use crate::task::{self, TaskOptions};
@@ -166,9 +166,10 @@ impl FailoverSetup<'_> {
     }
 
     fn deploy(&self) -> Result<()> {
-        let pushed = push_and_follow(self.session, self.rolls)?;
+        let is_repeated = push_head(self.session)?;
         ensure!(
-            pushed.is_live || pushed.is_repeated && self.rolls.retry()? == ExitCode::SUCCESS,
+            self.rolls.follow()? == ExitCode::SUCCESS
+                || is_repeated && self.rolls.retry()? == ExitCode::SUCCESS,
             "the commit is not live"
         );
         Ok(())
@@ -180,7 +181,8 @@ impl FailoverSetup<'_> {
             return Ok(());
         };
         self.session.console().note("\nThe next roll is refused until the uploads are copied, which this command then does.");
-        if push_and_follow(self.session, self.rolls)?.is_live {
+        push_head(self.session)?;
+        if self.rolls.follow()? == ExitCode::SUCCESS {
             return Ok(());
         }
         let options = TaskOptions {

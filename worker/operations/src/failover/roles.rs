@@ -19,13 +19,13 @@ const SWARM: &str = "swarm";
 const MEMBERS: usize = 3;
 /// The idle memory of each role in MiB. docs/sizing.md has the method.
 const MEMORY: [(&str, u32); 7] = [
-    ("dns-failover", 50),
+    ("dns-failover", 40),
     ("galera", 150),
-    ("gluster", 100),
+    ("gluster", 40),
     ("postgresql", 150),
-    ("rabbitmq", 140),
-    (SWARM, 150),
-    (WORKER, 60),
+    ("rabbitmq", 80),
+    (SWARM, 80),
+    (WORKER, 100),
 ];
 
 pub(super) struct RolePlan {

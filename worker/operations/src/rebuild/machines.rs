@@ -62,6 +62,14 @@ impl LostMachine {
             .map(drop)
     }
 
+    /// Whether the last attempt at a deferred action has failed, as its mark says.
+    pub(super) fn has_failed_action(&self) -> bool {
+        let script = "grep -lsx failed /var/lib/windlass/components/*/due-apply || true";
+        self.login
+            .as_root(script, &[])
+            .is_ok_and(|found| found.contains("due-apply"))
+    }
+
     pub(super) fn unmark(&self) -> Result<()> {
         self.login
             .as_root(&format!("rm -f {MARK} {MARK}.worker"), &[])

@@ -18,7 +18,7 @@ use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::observe;
 
 use super::checkout::Checkout;
-use super::remote_worker::{InstallOptions, WorkerRolls, install, push_and_follow};
+use super::remote_worker::{InstallOptions, WorkerLink, WorkerRolls, install, push_head};
 use super::setup::change::RepoChange;
 use super::setup::host_key::HostKeyTrust;
 use super::setup::{dns_records, git, interruption};
@@ -106,7 +106,10 @@ pub fn run<'a>(
         console.error("Nothing was changed.");
         return Ok(Exit::Findings);
     }
-    change.apply(Some("Enter the host keys of the rebuilt machines"))?;
+    change.apply(Some(&format!(
+        "Enter the new host keys of {}",
+        listed(rebuild.lost.keys())
+    )))?;
     let ended = rebuild.carry_out(files);
     let needed = dns_records::needed(&rebuild.rendered.model);
     console.text(&dns_records::changes(&console.layout(), &records, &needed));
@@ -331,10 +334,17 @@ impl Rebuild<'_> {
                 .values()
                 .try_for_each(LostMachine::mark_handed_over)?;
         }
-        let pushed = push_and_follow(self.session, self.rolls)?;
-        if pushed.is_repeated
-            && steps::require_set_up(self.session, &self.rendered.model, lost).is_err()
-        {
+        let is_repeated = push_head(self.session)?;
+        let head = self.session.snapshot(Some("HEAD"))?.commit.clone();
+        // An application that waits for its data will not serve before the next steps.
+        // After a new commit, its failure may be an old one.
+        let is_held_up = || {
+            (is_repeated || !self.is_handed_over())
+                && self.lost.values().any(LostMachine::has_failed_action)
+        };
+        let words = ["status".to_owned(), "--wait".to_owned(), head];
+        WorkerLink::open(self.session)?.windlass_until(&words, is_held_up)?;
+        if is_repeated && steps::require_set_up(self.session, &self.rendered.model, lost).is_err() {
             self.rolls.retry()?;
         }
         Ok(())

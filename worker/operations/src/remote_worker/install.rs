@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use windlass_adapters::git::checkout;
 use windlass_adapters::node::SshTarget;
-use windlass_model::ids::NodeName;
+use windlass_model::ids::{Digest, NodeName};
 use windlass_model::model::Model;
 use windlass_report::report::escape::clean_lines;
 use windlass_report::report::message::{Level, Message, Step};
@@ -339,8 +339,15 @@ impl Installation<'_> {
         for machine in &self.machines {
             let name = machine.host.name();
             let (console, source) = (self.session.console(), machine.program.source.display());
-            console.note(&format!("{name}: copying the program from {source}"));
-            machine.run("upload", &machine.program.content)?;
+            let digest = Digest::of(&machine.program.content).to_string();
+            if machine
+                .run("reuse", digest.as_bytes())?
+                .get("reused")
+                .is_none()
+            {
+                console.note(&format!("{name}: copying the program from {source}"));
+                machine.run("upload", &machine.program.content)?;
+            }
             console.note(&format!("{name}: installing packages and keys"));
             let slow = format!("{name}: apt is slow, or busy with the machine's own updates");
             let made = note_if_slow(console, Duration::from_secs(45), &slow, || {

@@ -6,6 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use tokio::process::Command;
@@ -113,6 +114,28 @@ impl WorkerLink {
             ssh.stdin(Stdio::null());
         }
         self.wait(ssh)
+    }
+
+    /// Ends the command early once `is_over` returns true, which is asked every few seconds.
+    pub(crate) fn windlass_until(
+        &self,
+        words: &[String],
+        is_over: impl Fn() -> bool,
+    ) -> Result<()> {
+        let mut ssh = self
+            .ssh(AS_WORKER, &self.arguments("", words), false)?
+            .into_std();
+        let mut child = ssh.stdin(Stdio::null()).spawn()?;
+        loop {
+            std::thread::sleep(Duration::from_secs(5));
+            if let Some(status) = child.try_wait()? {
+                return self.exit_status(status).map(drop);
+            }
+            if is_over() {
+                child.kill()?;
+                return Ok(child.wait().map(drop)?);
+            }
+        }
     }
 
     /// The command finds the file as `name` in its working directory.

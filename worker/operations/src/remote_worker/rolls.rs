@@ -21,19 +21,11 @@ pub trait WorkerRolls {
     fn settle(&self) -> Result<Exit>;
 }
 
-pub(crate) struct PushedCommit {
-    pub(crate) is_live: bool,
-    /// An earlier command pushed it, so the cause of its failure may be gone.
-    pub(crate) is_repeated: bool,
-}
-
-pub(crate) fn push_and_follow(session: &Checkout, rolls: &dyn WorkerRolls) -> Result<PushedCommit> {
+/// Returns whether an earlier command had pushed the commit, so that the cause of its failure may be gone.
+pub(crate) fn push_head(session: &Checkout) -> Result<bool> {
     let repo = session.repo();
     let pushed = format!("refs/remotes/{}/{}", remote(repo), current_branch(repo)?);
     let is_repeated = git::run(repo, &["merge-base", "--is-ancestor", "HEAD", &pushed]).is_ok();
     push(repo).context("cannot push. If the branch has moved, run `git pull --rebase`")?;
-    Ok(PushedCommit {
-        is_live: rolls.follow()? == ExitCode::SUCCESS,
-        is_repeated,
-    })
+    Ok(is_repeated)
 }

@@ -119,6 +119,13 @@ impl CertificateManager {
         let Some(snapshot) = rolled(&self.store, &self.source, &self.journal).await? else {
             return Ok(None);
         };
+        self.picture_of(snapshot).await
+    }
+
+    pub(crate) async fn picture_of(
+        &self,
+        snapshot: Arc<Snapshot>,
+    ) -> anyhow::Result<Option<DesiredCertificates>> {
         let reading = Arc::clone(&snapshot);
         let loaded = tokio::task::spawn_blocking(move || model::load(&reading)).await?;
         let model = loaded

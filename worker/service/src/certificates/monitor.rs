@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use tokio::sync::Notify;
 use windlass_adapters::probe::NetProber;
 use windlass_model::acme::places;
+use windlass_model::codes::checks::CERTIFICATE_BEHIND;
 use windlass_model::finding::Findings;
 
 use crate::certificates::{
@@ -18,6 +19,8 @@ use crate::certificates::{
 use crate::periodic::PeriodicTask;
 
 const EVERY: Duration = Duration::from_secs(300);
+/// Another worker's roll may bring a node its certificate, and wakes only that worker's monitor.
+const WHILE_BEHIND: Duration = Duration::from_secs(20);
 
 pub(crate) struct CertificateMonitor {
     pub(crate) manager: CertificateManager,
@@ -35,7 +38,18 @@ impl PeriodicTask for CertificateMonitor {
         self.probe()
             .await
             .context("cannot check the certificates that the nodes serve")?;
-        Ok(EVERY)
+        let status = self.status_cache.get(&self.manager.cluster);
+        let found = status
+            .map(|status| findings(&status.certificates))
+            .unwrap_or_default();
+        let is_behind = found
+            .iter()
+            .any(|finding| finding.code == CERTIFICATE_BEHIND);
+        Ok(if is_behind && self.manager.journal.is_common() {
+            WHILE_BEHIND
+        } else {
+            EVERY
+        })
     }
 
     async fn woken(&mut self) {

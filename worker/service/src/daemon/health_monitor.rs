@@ -130,7 +130,7 @@ impl PeriodicTask for HealthMonitor {
             if delay == INTERVAL {
                 delay -= (began.elapsed() + LEAD).min(INCIDENT_INTERVAL);
             }
-            if self.health.tracker.only_awaits_members() {
+            if self.health.tracker.only_awaits_members() || self.shares_the_nodes() {
                 delay = delay.max(began.elapsed() * REST_FACTOR);
             }
             self.checked_at = Timestamp::now();
@@ -175,6 +175,21 @@ impl HealthMonitor {
         let reconciler = &self.deployer.reconciler;
         let (_, details) = self.surveys.with_details(&reconciler.cluster);
         details.rollback.is_some() || reconciler.roller.live.trace(&reconciler.cluster).is_some()
+    }
+
+    /// Each of several workers checks every node, also during another's roll. A check that waits
+    /// for a dead node is slow without costing anything.
+    fn shares_the_nodes(&self) -> bool {
+        let reconciler = &self.deployer.reconciler;
+        let all_respond = |survey: Arc<NodeSurvey>| {
+            survey.facts.observed.states().count() == survey.facts.order.len()
+        };
+        reconciler.sharing.is_shared()
+            && self
+                .surveys
+                .get(&reconciler.cluster)
+                .nodes
+                .is_some_and(all_respond)
     }
 
     async fn credit(&self, mut commits: BTreeSet<String>) {

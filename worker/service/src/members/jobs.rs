@@ -6,7 +6,7 @@ use windlass_engine::members::policy::StepError;
 use windlass_engine::members::{AnswerWord, ComponentLook, Job, JobKind};
 use windlass_engine::observed::Observed;
 use windlass_model::ids::NodeName;
-use windlass_model::reason::NotYet;
+use windlass_model::reason::{ExplainedFailure, NotYet};
 
 /// Of what a job printed, so many lines explain its failure.
 const LAST_LINES: usize = 2;
@@ -23,6 +23,10 @@ impl From<NodeError> for NotDone {
             NodeError::Refused { .. } => Self::Stale(error.to_string()),
             NodeError::Failed { step, why, .. } if step == NotYet::STEP => {
                 Self::Failed(StepError::NotYet(why))
+            }
+            // The log's last line would only repeat it.
+            NodeError::Failed { why, .. } if ExplainedFailure::parse(&why).is_some() => {
+                Self::Failed(StepError::Failed(why))
             }
             NodeError::Failed { why, log, .. } => {
                 let lines = log.iter().map(|line| line.trim());

@@ -30,6 +30,7 @@ LAST_TO_ROLL_BACK = Path("/run/windlass-stacks.last")
 
 def prepare(stacks: list[Stack]) -> None:
     """Everything that must be there before any instance changes."""
+    new_machine.refuse_futile_retry(stacks)
     if not is_rollback():
         prefetch.start(stacks, roll_plan.switching_later(_release(stacks), _recorded_releases(), node().name))
     with _lenient_in_rollback():

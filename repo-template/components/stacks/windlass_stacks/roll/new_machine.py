@@ -2,6 +2,7 @@
 
 import json
 import os
+from pathlib import Path
 
 from ..builds import builds
 from ..builds.plan import PREFIX
@@ -10,6 +11,8 @@ from ..errors import StepError
 from ..swarm import records, spec
 
 UNBUILT = "unbuilt"
+# The digest of the stacks, once they lack only data.
+DEPLOYED = Path("/run/windlass-stacks.deployed")
 
 
 def _images(stack: Stack) -> list[str]:
@@ -45,10 +48,27 @@ def built(stacks: list[Stack]) -> list[Stack]:
 
 def require_started(stacks: list[Stack]) -> None:
     """After a deferred deployment. The gates would take minutes to fail, and could not say why."""
-    here = node().name
     for stack in stacks:
         if failure := _build_failure(stack):
             raise StepError(failure)
+    DEPLOYED.write_text(_digest(stacks))
+    _require_data(stacks)
+    DEPLOYED.unlink()
+
+
+def refuse_futile_retry(stacks: list[Stack]) -> None:
+    """Every worker repeats the deferred deployment, which would keep the node busy during the restore."""
+    if "WINDLASS_STEP" in os.environ and DEPLOYED.exists() and DEPLOYED.read_text() == _digest(stacks):
+        _require_data(stacks)
+
+
+def _digest(stacks: list[Stack]) -> str:
+    return records.digest([stack.documents for stack in stacks])
+
+
+def _require_data(stacks: list[Stack]) -> None:
+    here = node().name
+    for stack in stacks:
         mounts = [mount for service in stack.services if service.may_run_here for mount in service.local_data]
         if mounts and not os.path.exists(spec.data_marker(stack.name)):
             names = sorted({mount.source if mount.type == "volume" else "NAME" for mount in mounts})

@@ -61,6 +61,7 @@ struct Position {
     is_on_branch: bool,
     is_rolled: bool,
     reports: Vec<Report>,
+    read: Timestamp,
 }
 
 impl Follower<'_> {
@@ -149,6 +150,7 @@ impl Follower<'_> {
                     is_on_branch: true,
                     is_rolled: false,
                     reports: Vec::new(),
+                    read: self.came,
                 }));
             }
             let may_come = matches!(
@@ -191,6 +193,7 @@ impl Follower<'_> {
         };
         let reports = reconciler.store.reports(Some(&known.cluster), REPORTS);
         position.reports = reports.await?;
+        position.read = Timestamp::now();
         Ok(())
     }
 
@@ -238,6 +241,16 @@ impl Follower<'_> {
 
     fn serving(&self, position: &Position, overview: &ClusterOverview) -> Next {
         let (commit, known) = (&position.commit, &overview.known);
+        let is_reported = |report: &Report| {
+            fate::has_succeeded(report) && known.record.rolled.as_ref() == Some(&report.commit)
+        };
+        // Another worker's report arrives after the news that its commit is rolled out.
+        if self.api.queue.is_shared()
+            && !position.reports.iter().any(is_reported)
+            && Timestamp::now().duration_since(position.read).abs() < ARRIVAL
+        {
+            return Next::Wait("waiting for the worker".to_owned());
+        }
         let is_old = known.fresh_nodes().is_some_and(|last| last.at < self.came);
         if is_old && known.details.progress.check_from < self.came {
             self.deployer

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use windlass_adapters::queue::EventKind;
 use windlass_engine::outcome::Outcome;
 use windlass_model::acme::{DueReason, served};
 use windlass_report::health::DeployScope;
@@ -168,7 +169,22 @@ impl ProgressTask {
             // Another worker may have the order. Without the broker, the local records must do.
             drop(tokio::time::timeout(TICK * 10, manager.refresh()).await);
         }
-        let Some(picture) = manager.picture().await? else {
+        let is_shared = self.api.queue.is_shared();
+        let picture = match known.record.rolled.as_ref().filter(|_| is_shared) {
+            // The orders' journal learns of another worker's roll later than the reports do.
+            Some(commit) => {
+                let snapshot = self
+                    .deployer
+                    .reconciler
+                    .pipeline
+                    .source
+                    .snapshot(commit)
+                    .await?;
+                manager.picture_of(Arc::new(snapshot)).await?
+            }
+            None => manager.picture().await?,
+        };
+        let Some(picture) = picture else {
             return Ok(None);
         };
         let views = manager.views(&picture, now).await?;
@@ -188,11 +204,9 @@ impl ProgressTask {
             self.missed = now;
             return Ok(Some(first));
         }
-        let is_rolled = known.latest.iter().any(|last| last.started >= self.missed)
-            || now.duration_since(self.missed).abs() >= ROLL_FOLLOWS;
         Ok(match before {
             Some(AwaitedCertificate::Ordered(name) | AwaitedCertificate::Issued(name))
-                if failed.is_empty() && !is_rolled =>
+                if failed.is_empty() && !self.has_rolled_certificate(known, now) =>
             {
                 Some(AwaitedCertificate::Issued(name.clone()))
             }
@@ -201,6 +215,19 @@ impl ProgressTask {
                 failed.into_iter().next()
             }
         })
+    }
+
+    fn has_rolled_certificate(&self, known: &KnownCluster, now: Timestamp) -> bool {
+        // Another worker's roll shows only at its end, and may begin before the certificate arrives here.
+        let is_shared = self.api.queue.is_shared();
+        let patience = ROLL_FOLLOWS * if is_shared { 4 } else { 1 };
+        let has_brought_it = known.latest.iter().any(|last| {
+            last.started >= self.missed
+                || is_shared
+                    && last.ended >= self.missed
+                    && last.trigger == EventKind::Certificate.word()
+        });
+        has_brought_it || now.duration_since(self.missed).abs() >= patience
     }
 
     async fn read_nodes(
@@ -223,7 +250,14 @@ impl ProgressTask {
         }
         let is_unattended = progress.has_step || (is_remote && !progress.has_event);
         self.unattended = is_unattended.then(|| self.unattended.unwrap_or(now));
-        self.lines.take_if(|lines| lines.commit != *commit);
+        if self
+            .lines
+            .take_if(|lines| lines.commit != *commit)
+            .is_some()
+        {
+            // A new reader would repeat the lines that were shown already.
+            self.unattended = is_unattended.then_some(now);
+        }
         if self.lines.is_none() && (is_unattended || !working.is_empty()) {
             let model = reconciler.pipeline.model_of(commit).await;
             let model = model.map_err(|error| anyhow::anyhow!("{error}"))?;
