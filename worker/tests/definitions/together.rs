@@ -122,10 +122,12 @@ async fn all_components_and_all_recipes_pass_the_check_together() {
     let repository = with_home_lab(with_networks(with_documented_components(recipes)));
     let delegation = "records:\n  - { name: cluster, type: NS, values: [vps1.example.org., vps2.example.org., vps3.example.org.] }\n";
     let repository = repository.edited("zones/example.org.yaml", "records:\n", delegation);
-    let roles = missing_roles(&repository);
+    let mut roles = missing_roles(&repository);
+    // It excludes `consul-dns`, and its own suite runs it beside BIND and HAProxy.
+    roles.retain(|role| role != "dns-failover");
     assert!(roles.iter().any(|role| role == "galera"), "{roles:?}");
     let repository = with_roles(repository, &roles.join(", "));
-    assert_eq!(missing_roles(&repository), [] as [&str; 0]);
+    assert_eq!(missing_roles(&repository), ["dns-failover"]);
 
     let (cache, directories) = (PipelineCache::default(), Directories::default());
     let mut prepared =

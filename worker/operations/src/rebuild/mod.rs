@@ -106,13 +106,30 @@ pub fn run<'a>(
         console.error("Nothing was changed.");
         return Ok(Exit::Findings);
     }
+    commit_and_carry_out(&rebuild, files, change, &records)
+}
+
+/// `records` are those that the owner has set so far.
+fn commit_and_carry_out(
+    rebuild: &Rebuild<'_>,
+    files: &BuiltInFiles,
+    change: RepoChange,
+    records: &dns_records::OwnerRecords,
+) -> Result<Exit> {
+    let console = rebuild.session.console();
     change.apply(Some(&format!(
         "Enter the new host keys of {}",
         listed(rebuild.lost.keys())
     )))?;
-    let ended = rebuild.carry_out(files);
     let needed = dns_records::needed(&rebuild.rendered.model);
-    console.text(&dns_records::changes(&console.layout(), &records, &needed));
+    let changes = dns_records::changes(&console.layout(), records, &needed);
+    if !rebuild.has_survivors() && !changes.is_empty() {
+        console.error(&format!(
+            "Change these records now, for the certificates:\n{changes}"
+        ));
+    }
+    let ended = rebuild.carry_out(files);
+    console.text(&changes);
     if let Err(error) = ended {
         console.error(&clean_lines(&format!(
             "error: {error:#}\nThe rebuild is unfinished. Correct that, and run the same command again."
