@@ -18,6 +18,9 @@ from embedded import MARK, Script, load, marked, scripts
 
 HERE = Path(__file__).resolve().parent
 EXAMPLE = HERE / "../../worker/catalog/examples/stack"
+STARTER = HERE / "../../repo-template"
+# It excludes the example's consul-dns, so it is rendered in the starter's cluster.
+APART = "dns-failover"
 END = "␄"
 
 
@@ -88,8 +91,17 @@ def write_cluster(cluster: Path, folders: list[Path]) -> list[Script]:
             roles.update([selector["role"]] if "role" in selector else selector.get("roles", []))
     # One node takes the roles that the example lacks, so that every component is rendered.
     taken = [load(node)["roles"] for node in cluster.glob("nodes/*.yaml")]
-    extend(cluster / "nodes/vps1.yaml", {"roles": sorted(roles.difference(*taken))})
+    extend(cluster / "nodes/vps1.yaml", {"roles": sorted(roles.difference(*taken, [APART]))})
     return found
+
+
+def write_starter(cluster: Path, components: Path) -> None:
+    """With that role on the DNS primary, and on edges without BIND."""
+    shutil.copytree(STARTER, cluster, ignore=shutil.ignore_patterns("tests", "zones"))
+    for name in (APART, "bind-primary"):
+        shutil.copytree(components / name, cluster / "components" / name, dirs_exist_ok=True)
+    for node in cluster.glob("nodes/*.yaml"):
+        node.write_text(node.read_text().replace("dns-secondary", APART).replace("[dns-primary", f"[dns-primary, {APART}"))
 
 
 def render(cluster: Path, out: Path) -> set[tuple[int, str]]:
@@ -139,4 +151,7 @@ def findings(folders: list[Path]) -> set[Finding]:
         work = Path(temporary)
         found = write_cluster(work / "cluster", folders)
         rendered = render(work / "cluster", work / "out")
+        if (work / "cluster/components" / APART).exists():
+            write_starter(work / "starter", work / "cluster/components")
+            rendered |= render(work / "starter", work / "apart")
         return {*shellcheck([(found[number], text) for number, text in rendered], work), *never_rendered(found, rendered)}

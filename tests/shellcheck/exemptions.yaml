@@ -21,3 +21,5 @@
 - { file: xinetd/windlass-xinetd@.service, code: SC2086, text: $MAINPID, why: It is a number. }
 
 - { file: firewall/component.yaml, code: unrendered, text: "443", why: One constant argument for a cluster without certificates. }
+
+- { file: bind-primary/component.yaml, code: SC2043, text: for address in, why: A node may have only one address. }
