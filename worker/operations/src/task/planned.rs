@@ -94,14 +94,8 @@ pub(super) async fn run(
         catalog
     };
     let plain = |source| {
-        Box::pin(staged::run(
-            session,
-            nodes,
-            catalog,
-            (sources, source),
-            found,
-            args,
-        ))
+        let input = (sources, source);
+        Box::pin(staged::run(session, nodes, catalog, input, found, args))
     };
     let planners = sources.stage(task, TaskStage::Plan);
     let Some(planner) = planners.first() else {

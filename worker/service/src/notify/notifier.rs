@@ -83,7 +83,7 @@ impl PeriodicTask for Notifier {
             audience
                 .polled
                 .send_replace(*verdict.as_ref().unwrap_or(&PollVerdict::Failed));
-            result = result.and(verdict.map(drop));
+            result = result.and_then(|()| verdict.map(drop));
         }
         result.context("cannot check what needs a notification")?;
         Ok(POLL)
