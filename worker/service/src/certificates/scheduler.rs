@@ -139,7 +139,11 @@ impl<A: PublishIssued + 'static> Handler for RenewalHandler<A> {
                 self.next.send_replace(next);
                 Disposition::Ack
             }
-            Ok(None) => Disposition::Retry("another worker holds the order lock".to_owned()),
+            Ok(None) => {
+                let why = "another worker holds the order lock";
+                tracing::info!(cluster = %event.subject, why, "certificate check deferred");
+                Disposition::Retry(why.to_owned())
+            }
             Err(error) => {
                 let why = format!("{error:#}");
                 tracing::warn!(cluster = %event.subject, error = why, "certificate check failed; retrying");

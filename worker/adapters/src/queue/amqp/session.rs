@@ -69,11 +69,7 @@ impl BrokerSession {
         within(consumer.basic_qos(PREFETCH, BasicQosOptions::default())).await?;
         let sharer = channel(&consuming).await?;
         within(sharer.basic_qos(PREFETCH_SHARED, BasicQosOptions::default())).await?;
-        let declaring = topology::declare(&publisher);
-        match tokio::time::timeout(ANSWER, declaring).await {
-            Ok(declared) => declared?,
-            Err(_) => return Err("timed out declaring the queues".to_owned()),
-        }
+        topology::declare(&publisher).await?;
         Ok(Self {
             publishing,
             consuming,
@@ -169,10 +165,10 @@ impl BrokerSession {
             return Ok(());
         }
         let declaring = topology::declare_cluster(&self.publisher, cluster);
-        let Ok(done) = tokio::time::timeout(ANSWER, declaring).await else {
-            return Err(self.silent());
-        };
-        done.map_err(|error| self.fail(error))?;
+        declaring.await.map_err(|error| match self.is_blocked() {
+            true => self.silent(),
+            false => self.fail(error),
+        })?;
         declared.insert(cluster.clone());
         Ok(())
     }

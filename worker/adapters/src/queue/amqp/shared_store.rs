@@ -129,6 +129,9 @@ impl Open {
             records: BTreeMap::new(),
             cut_short: false,
         };
+        // RabbitMQ accepts a consumer before it has reached the queue, and may first spend 14 seconds
+        // on a dead leader. Only after a confirm does silence mean that another worker has the records.
+        open.mark().await?;
         let Ok(waited) = tokio::time::timeout(PATIENCE, open.turn()).await else {
             open.goodbye().await;
             return Ok(None);
@@ -149,11 +152,11 @@ impl Open {
     /// consumer before this one may have received it.
     async fn turn(&mut self) -> Result<(), String> {
         loop {
-            self.mark().await?;
             let first = self.read_until(|_, _, _| true);
             if let Ok(read) = tokio::time::timeout(AGAIN, first).await {
                 return read;
             }
+            self.mark().await?;
         }
     }
 

@@ -31,6 +31,9 @@ pub(super) const DEAD_READERS: &str = "windlass.v1.readers";
 /// Takes the place of the kind in the routing key of an unreadable event.
 pub(super) const UNKNOWN: &str = ".unknown";
 
+/// The limit for each declaration. All of them together take longer on brokers that are far apart.
+const DECLARE: Duration = Duration::from_secs(30);
+
 /// The delays between attempts, in seconds: one queue each, because a queue releases only its
 /// oldest message.
 const DELAYS: [u64; 7] = [5, 10, 20, 40, 80, 160, 300];
@@ -236,9 +239,7 @@ async fn exchange(
         ..ExchangeDeclareOptions::default()
     };
     let declared = channel.exchange_declare(name.into(), kind, options, arguments);
-    declared
-        .await
-        .map_err(|error| explained("exchange", name, &error))
+    answered("exchange", name, declared).await
 }
 
 async fn queue<const N: usize>(
@@ -253,8 +254,7 @@ async fn queue<const N: usize>(
         arguments.insert("x-delivery-limit".into(), limit);
     }
     let declared = channel.queue_declare(name.into(), QueueDeclareOptions::durable(), arguments);
-    let declared = declared.await.map(drop);
-    declared.map_err(|error| explained("queue", name, &error))
+    answered("queue", name, declared).await
 }
 
 async fn bind(channel: &Channel, queue: &str, exchange: &str, key: &str) -> Result<(), String> {
@@ -267,9 +267,20 @@ async fn bind(channel: &Channel, queue: &str, exchange: &str, key: &str) -> Resu
         options,
         arguments,
     );
-    bound
-        .await
-        .map_err(|error| explained("queue", queue, &error))
+    answered("queue", queue, bound).await
+}
+
+async fn answered<T>(
+    what: &str,
+    name: &str,
+    answer: impl Future<Output = lapin::Result<T>>,
+) -> Result<(), String> {
+    match tokio::time::timeout(DECLARE, answer).await {
+        Ok(answer) => answer
+            .map(drop)
+            .map_err(|error| explained(what, name, &error)),
+        Err(_) => Err(format!("timed out declaring the {what} {name}")),
+    }
 }
 
 fn explained(what: &str, name: &str, error: &lapin::Error) -> String {
