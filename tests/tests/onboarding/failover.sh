@@ -149,6 +149,7 @@ has_every_order() {
 start_ordering() {
     has_enough_memory
     cat ~/alerts
+    if grep broker-away ~/alerts; then false; fi
     : >~/alerts
     : >~/failed
     touch ~/ordering

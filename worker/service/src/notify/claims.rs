@@ -14,7 +14,7 @@ use super::failover::FAILOVER;
 use super::notification::NotificationChange::{Opened, Resolved, StillOpen};
 use super::notification::{Notification, NotificationChange};
 
-const TIMEOUT: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than a replicated report is announced.
 const KEPT: SignedDuration = SignedDuration::from_hours(DAY.as_hours() + 1);
 /// Longer than a failover of the broker delays a confirmation.

@@ -16,7 +16,7 @@ const REJOINING: SignedDuration = SignedDuration::from_mins(3);
 pub(super) struct WorkerSituation {
     pub(super) started: Timestamp,
     pub(super) broker_away: Option<Timestamp>,
-    /// Several nodes run a worker.
+    /// Several nodes run a worker, or no health check has shown otherwise yet.
     pub(super) has_peers: bool,
 }
 

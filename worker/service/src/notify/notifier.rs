@@ -29,7 +29,8 @@ use crate::periodic::PeriodicTask;
 use crate::worker_state::Api;
 
 const POLL: Duration = Duration::from_secs(2);
-const WORKER_ROLE: &str = "windlass-worker";
+/// The brokers count too, because workers start before the commit with their roles is rolled.
+const PEER_ROLES: [&str; 2] = ["windlass-worker", "rabbitmq"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Stored {
@@ -232,14 +233,16 @@ impl Notifier {
     }
 
     fn situation(&self, known: &KnownCluster) -> WorkerSituation {
-        let nodes = known
-            .nodes()
-            .into_iter()
-            .flat_map(|survey| survey.model.nodes.values());
+        let has_peers = known.nodes().is_none_or(|survey| {
+            let nodes = || survey.model.nodes.values();
+            PEER_ROLES
+                .iter()
+                .any(|role| nodes().filter(|node| node.has_role(role)).count() > 1)
+        });
         WorkerSituation {
             started: self.started,
             broker_away: known.survey.broker_away,
-            has_peers: nodes.filter(|node| node.has_role(WORKER_ROLE)).count() > 1,
+            has_peers,
         }
     }
 
