@@ -284,6 +284,13 @@ impl Rebuild<'_> {
         if self.install.is_some() {
             self.hand_over(files)?;
             ordered.clone_from(&self.rendered.bundle.pending);
+            if self.has_survivors() {
+                ensure!(
+                    self.rolls.follow()? == ExitCode::SUCCESS,
+                    "the commit is not live"
+                );
+                remark = " Before you stop another node, wait until `windlass status` says that all is healthy.";
+            }
         } else if self.rendered.bundle.pending.is_empty() {
             remark =
                 " Push the commit, and authorise the SSH key of any worker on the new machines.";
