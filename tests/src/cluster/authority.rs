@@ -45,7 +45,7 @@ impl Authority {
         Self::issuing(lab, dns, LIFETIME)
     }
 
-    fn issuing(lab: &Lab, dns: SocketAddr, seconds: u32) -> anyhow::Result<Self> {
+    pub fn issuing(lab: &Lab, dns: SocketAddr, seconds: u32) -> anyhow::Result<Self> {
         let dir = tempfile::Builder::new()
             .prefix("windlass-authority-")
             .tempdir()?;

@@ -53,7 +53,7 @@ pub(super) fn prepare_worker(
     owner: &Owner,
     provider: &Provider<'_>,
 ) -> Result<(Authority, TempDir)> {
-    let authority = Authority::asking(&owner.lab, provider.dns)?;
+    let authority = Authority::issuing(&owner.lab, provider.dns, 90 * 24 * 3600)?;
     let roots = [fs::read(authority.own_root())?, fs::read(authority.root())?];
     fs::write(owner.home.join("roots.pem"), roots.concat())?;
     // Debug information would triple what is copied to the machine.

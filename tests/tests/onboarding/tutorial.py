@@ -1,6 +1,6 @@
-"""tutorial.py RESULTS STEP: follows docs/guide.md, and then some task pages, in the owner's shell.
+"""tutorial.py RESULTS STEP: follows docs/guide.md and some task pages in the owner's shell.
 
-The steps are `begin`, which prints the sections' numbers, each of these numbers, `screenshot` and `compare`.
+The step `begin` prints the other steps. The caller carries out `power-off`.
 `compare` needs no lab, so an edited page can be compared with the last transcript in RESULTS.
 """
 
@@ -14,7 +14,20 @@ from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parents[3]
 PAGES = {name: (PROJECT / f"docs/{name}.md").read_text() for name in ["guide", "certificates", "backups", "restore", "secrets"]}
-SECTIONS = [section for page in PAGES.values() for section in page.split("\n## ") if "```console" in section]
+SECTIONS = {
+    f"{name}-{number}": section
+    for name, page in PAGES.items()
+    for number, section in enumerate(page.split("\n## "))
+    if "```console" in section
+}
+GUIDE = [name for name in SECTIONS if name.startswith("guide")]
+TASKS = [name for name in SECTIONS if name not in GUIDE]
+# The guide's last two sections enable failover and lose a node.
+STEPS = [*GUIDE[:-2], "screenshot", *TASKS, "clean", GUIDE[-2], "power-off", GUIDE[-1], "compare"]
+# A command with this comment is repeated until it prints what the page shows.
+LATER = "# after "
+PATIENCE_SECONDS = 240
+MOST_FILES = 45
 LIVE_LOG = "terminal.log"
 # Dates, times, digests, durations and sizes differ from run to run, and a scheduled backup adds files and snapshots.
 VARYING = re.compile(
@@ -39,11 +52,10 @@ def with_example_addresses(text: str) -> str:
     return text
 
 
-def type_command(command: str, transcript: Path) -> None:
-    """Runs it in a terminal, and answers a prompt with yes. A failure is left for `compare` to report."""
-    began = time.monotonic()
+def in_terminal(command: str, transcript: Path) -> subprocess.CompletedProcess[str]:
+    """Answers a prompt with yes."""
     terminal = ["script", "--quiet", "--return", "--echo=never", "--flush", "--append", str(transcript.with_name(LIVE_LOG))]
-    ended = subprocess.run(
+    return subprocess.run(
         ["timeout", "--foreground", "15m", *terminal, "--command", command],
         input="y\n",
         stdout=subprocess.PIPE,
@@ -51,6 +63,16 @@ def type_command(command: str, transcript: Path) -> None:
         env=os.environ | {"TERM": "dumb", "NO_COLOR": "1", "CURL_CA_BUNDLE": str(Path.home() / "roots.pem")},
         check=False,
     )
+
+
+def type_command(command: str, shown: list[str], transcript: Path) -> None:
+    """A failure is left for `compare` to report."""
+    began = time.monotonic()
+    ended = in_terminal(command, transcript)
+    while LATER in command and missing_lines(shown, ended.stdout) and time.monotonic() < began + PATIENCE_SECONDS:
+        time.sleep(5)
+        ended = in_terminal(command, transcript)
+    subprocess.run(os.environ["ENTER_RECORDS"].split(), input=ended.stdout, text=True, check=True)
     print(f"$ {command}\n{ended.stdout}", flush=True)
     seconds = round(time.monotonic() - began)
     output = with_example_addresses(ended.stdout).replace("[y/N] ", "[y/N] y\n")
@@ -84,12 +106,13 @@ def missing_lines(shown: list[str], output: str) -> list[str]:
 
 def compare(transcript: Path) -> None:
     entries = [json.loads(line) for line in transcript.read_text().splitlines()]
-    typed = [(name, command, shown) for name, page in PAGES.items() for command, shown in commands(page)]
+    typed = [(name, command, shown) for name in STEPS for command, shown in commands(SECTIONS.get(name, ""))]
     problems = []
     if [command for _, command, _ in typed] != [entry["command"] for entry in entries]:
         problems.append("the pages' commands are not those of the transcript")
     for (name, command, shown), entry in zip(typed, entries, strict=False):
-        if entry["status"]:
+        # `status` reports an open alert with its exit status.
+        if bool(entry["status"]) != (name == GUIDE[-1] and command.startswith("windlass status")):
             problems.append(f"{name}: `{entry['command']}` exited with {entry['status']}")
         problems += [f"{name}: `{command}` did not print: {line}" for line in missing_lines(shown, entry["output"])]
     for command, shown in commands((PROJECT / "README.md").read_text()):
@@ -104,7 +127,7 @@ def screenshot(picture: Path) -> None:
     with subprocess.Popen(["timeout", "120", "windlass", "worker", "ui"], stdout=subprocess.DEVNULL) as tunnel:
         try:
             subprocess.run(["curl", "-fsSo/dev/null", "--retry", "6", "--retry-all-errors", url], check=True)
-            browser = ["chromium-headless-shell", "--no-sandbox", "--hide-scrollbars", "--window-size=1100,1000"]
+            browser = ["chromium-headless-shell", "--no-sandbox", "--hide-scrollbars", "--window-size=1100,1700"]
             subprocess.run([*browser, "--timeout=10000", f"--screenshot={picture}", url], check=True, timeout=90)
         finally:
             tunnel.terminate()
@@ -116,15 +139,19 @@ def main(results: Path, step: str) -> None:
         results.mkdir(parents=True, exist_ok=True)
         transcript.write_text("")
         (results / LIVE_LOG).write_text("")
-        (Path.home() / ".gitconfig").write_text("[user]\nname = Owner\nemail = owner@example.org\n")
-        print(*range(len(SECTIONS)))
+        subprocess.run(["bash", Path(__file__).with_suffix(".sh")], check=True)
+        print(*STEPS)
+    elif step == "clean":
+        subprocess.run(["git", "stash", "--include-untracked"], check=True)
+        files = subprocess.check_output(["git", "ls-files", ".", ":!stacks/shop/app"], text=True)
+        assert len(files.splitlines()) <= MOST_FILES, files
     elif step == "screenshot":
         screenshot(results / "web-ui.png")
     elif step == "compare":
         compare(transcript)
     else:
-        for command, _ in commands(SECTIONS[int(step)]):
-            type_command(command, transcript)
+        for command, shown in commands(SECTIONS[step]):
+            type_command(command, shown, transcript)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ use super::application;
 use super::owner::Owner;
 use super::provider::Provider;
 use super::quick_start::prepare_worker;
-use super::vps::{PACKAGES, rent_nearby};
+use super::vps::{DNS_PACKAGES, PACKAGES, rent_nearby};
 
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/onboarding/tutorial.py");
@@ -24,31 +24,34 @@ fn its_commands_print_what_the_page_shows() -> Result<()> {
         disk: Disk::Host,
         ..LabSpec::only(&NODES)
     })?;
-    let packages = format!("{PACKAGES} {}", application::PACKAGES);
+    let packages = format!(
+        "{PACKAGES} {DNS_PACKAGES} rabbitmq-server {}",
+        application::PACKAGES
+    );
     let mut config = String::new();
     for (host, name) in (7..).zip(NODES) {
         let node = owner.lab.node(name);
         rent_nearby(&owner, node, &packages)?;
+        application::offer_base_image(node)?;
         writeln!(config, "Host 203.0.113.{host}\nHostName {}", node.ip())?;
         config += "IdentityFile ~/.ssh/servers\n";
     }
     fs::write(owner.home.join(".ssh/config"), config)?;
-    application::offer_base_image(owner.lab.node("vps1"))?;
-    let provider = Provider::start(&owner)?;
+    let provider = Provider::delegating(&owner)?;
     let _services = prepare_worker(&owner, &provider)?;
 
     let drive = |step: &str| owner.runs(&format!("python3 {DRIVER} {RESULTS} {step}"));
-    for section in drive("begin")?.ended(0).out.split_whitespace() {
-        provider.enter(&drive(section)?.ended(0).out)?;
+    owner.add_to_profile(&format!("export DESK={}", owner.lab.outside_ip()))?;
+    for step in drive("begin")?.ended(0).out.split_whitespace() {
+        if step == "power-off" {
+            owner.lab.node("vps1").kill()?;
+        } else {
+            drive(step)?.ended(0);
+        }
+        for node in owner.lab.nodes().iter().filter(|node| node.is_running()) {
+            let journal = node.sh("journalctl --no-pager")?;
+            fs::write(format!("{RESULTS}/{}.log", node.name()), journal)?;
+        }
     }
-    let files = owner.succeeds("git ls-files . ':!stacks/shop/app'")?;
-    assert!(files.out.lines().count() <= 40, "{}", files.out);
-    for node in owner.lab.nodes() {
-        let journal = node.sh("journalctl --no-pager")?;
-        fs::write(format!("{RESULTS}/{}.log", node.name()), journal)?;
-    }
-    let screenshot = drive("screenshot")?;
-    drive("compare")?.ended(0);
-    screenshot.ended(0);
     Ok(())
 }

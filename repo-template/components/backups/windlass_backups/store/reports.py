@@ -16,7 +16,8 @@ from . import dispatch, store
 from .store import Series
 
 GAP_ALERT_SECONDS = 3600
-MOST_NAMED = 3
+# `status` cuts a longer summary.
+MOST_NAMED = 1
 
 
 def _spans(series: Series) -> list[list[int]]:

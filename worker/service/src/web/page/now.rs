@@ -138,6 +138,12 @@ fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::R
             let watch = link(&roll::path(view, trace), "Watch it");
             top.add(&format!("Rolling out {what}. {watch}"));
         }
+        (None, None, Some(report))
+            if first.mark == StateMark::Ok
+                && known.record.rolled.as_ref() == Some(&report.commit) =>
+        {
+            top.add(&link(&known.roll_path(report), "See the roll"));
+        }
         (None, None, Some(report)) => {
             let last = link(&known.roll_path(report), "The last commit");
             top.add(&format!(
