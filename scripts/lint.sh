@@ -14,7 +14,9 @@ echo "lint: shell scripts"
     git ls-files '*.sh' packaging/debian
     # Installed scripts have no suffix. Templates are not shell until they are rendered: see tests/shellcheck.
     git grep -nE '^#!.*[/ ](ba|da)?sh( |$)' -- ':!*.tera' | sed -n 's/:1:#!.*//p'
-} | sort -u | xargs -d '\n' shellcheck
+} | sort -u | grep -v '^worker/node/agent/' | xargs -d '\n' shellcheck
+# The agent's parts share their variables, so they are checked as the one script that nodes get.
+cat worker/node/agent/*.sh | shellcheck -
 echo "lint: Python"
 scripts/lint-python.sh
 if command -v docker-compose >/dev/null; then

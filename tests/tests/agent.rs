@@ -1,4 +1,4 @@
-//! `agent.sh` and its client on real nodes: what `docs/agent.md` promises.
+//! The agent and its client on real nodes: what `docs/agent.md` promises.
 
 mod bench;
 mod boot;

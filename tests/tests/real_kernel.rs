@@ -198,7 +198,11 @@ fn the_agent_is_whole_after_a_power_cut_at_first_contact(trial: &mut Trial) -> R
     trial.cut_power(None)?;
     // Not through Windlass, which would install it again.
     let installed = trial.machine.sh("cat /var/lib/windlass/agent-*")?;
-    assert!(installed == include_str!("../../worker/node/agent.sh").trim_end());
+    let source = Command::new("sh")
+        .args(["-c", "cat ../worker/node/agent/*.sh"])
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()?;
+    assert!(installed == String::from_utf8(source.stdout)?.trim_end());
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! The client of `agent.sh`: installs it on a node at first contact, calls its verbs, and turns its
+//! The client of the agent: installs it on a node at first contact, calls its verbs, and turns its
 //! answers into the ports' types. Every verb may be repeated, so a caller that does not know how a
 //! call ended calls again.
 

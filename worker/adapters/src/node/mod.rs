@@ -1,4 +1,4 @@
-//! The nodes as the worker sees them: one multiplexed SSH session each, and `agent.sh` at its other
+//! The nodes as the worker sees them: one multiplexed SSH session each, and the agent at its other
 //! end.
 //!
 //! `Nodes` implements the ports `NodeReader` and `NodeWriter`. Below it, `session` guards against

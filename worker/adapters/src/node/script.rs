@@ -4,7 +4,31 @@ use std::sync::LazyLock;
 
 use windlass_model::ids::Digest;
 
-pub(super) const TEXT: &str = include_str!("../../node/agent.sh");
+pub(super) const TEXT: &str = concat!(
+    include_str!("../../node/agent/00-header.sh"),
+    include_str!("../../node/agent/01-answers.sh"),
+    include_str!("../../node/agent/02-secrets.sh"),
+    include_str!("../../node/agent/03-guard.sh"),
+    include_str!("../../node/agent/04-drift.sh"),
+    include_str!("../../node/agent/05-serials.sh"),
+    include_str!("../../node/agent/06-files.sh"),
+    include_str!("../../node/agent/07-units.sh"),
+    include_str!("../../node/agent/08-kernel.sh"),
+    include_str!("../../node/agent/09-steps.sh"),
+    include_str!("../../node/agent/10-packages.sh"),
+    include_str!("../../node/agent/11-downloads.sh"),
+    include_str!("../../node/agent/12-status.sh"),
+    include_str!("../../node/agent/13-inspect.sh"),
+    include_str!("../../node/agent/14-stage.sh"),
+    include_str!("../../node/agent/15-check.sh"),
+    include_str!("../../node/agent/16-turn.sh"),
+    include_str!("../../node/agent/17-rollback.sh"),
+    include_str!("../../node/agent/18-recover.sh"),
+    include_str!("../../node/agent/19-members.sh"),
+    include_str!("../../node/agent/20-tasks.sh"),
+    include_str!("../../node/agent/21-logs.sh"),
+    include_str!("../../node/agent/22-main.sh"),
+);
 pub(super) static PATH: LazyLock<String> =
     LazyLock::new(|| format!("/var/lib/windlass/agent-{}", Digest::of(TEXT.as_bytes())));
 
@@ -19,3 +43,20 @@ sync "$1.$$" && mv -f "$1.$$" "$1" && sync "${1%/*}" "${1%/*/*}" &&
 printf 'end\tok\t\n' || { rm -f "$1.$$"; exit 1; }"#;
 pub(super) const SUDO: &str = r#"command -v sudo >/dev/null || { echo 'sudo: it is not installed' >&2; exit 1; }
 exec sudo -n sh -c "$@""#;
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn the_agent_is_all_its_parts_in_order() {
+        let parts = Command::new("sh")
+            .args(["-c", "cat node/agent/*.sh"])
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+            .unwrap();
+        assert!(parts.stdout == TEXT.as_bytes());
+    }
+}
