@@ -82,6 +82,7 @@
 #   rolling-back: goes on going back · rolled-back · stuck: going back failed; see `log`, mend, `rollback`
 #
 # Starting programs is most of what a call costs, so the shell's own tests come first wherever there may be nothing to do.
+# But `read` takes one byte at a time, so long texts are left to programs.
 #
 # Needs: sh, coreutils, findutils, grep, sed, awk, tar, gzip, util-linux, systemd; apt and dpkg for packages;
 # curl and unzip for files with a URL.
@@ -99,6 +100,8 @@ trap '' HUP PIPE
 root=${WINDLASS_ROOT:-/var/lib/windlass}
 self=$0
 tab='	'
+newline='
+'
 unit_dir=/etc/systemd/system
 in_use=/run/windlass-in-use
 policy=/usr/sbin/policy-rc.d
@@ -106,5 +109,6 @@ beside='s,\([^/]*\)$,.windlass-new/\1,S'
 whole='--numeric-owner --acls --xattrs --xattrs-include=*'
 fence='' holder='' cluster='' was='' token='' at='' phase=none base=- target=- combination='' failed='' spared=''
 log_mark=0 quoted='' will_retry='' invitation='' script='' code=0 failed_script='' failed_code='' waits=''
+scratch='' stamp='' stamp_ends=0
 unset WINDLASS_ROLLBACK
 progress_file=/run/windlass-progress

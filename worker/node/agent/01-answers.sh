@@ -10,8 +10,24 @@ end() { # end WORD SENTENCE: the answer's last line
 	exit
 }
 
-say() { # say SENTENCE: a line in the journal
-	printf '%s %s %s\n' "$(date -u +%Y-%m-%dT%H:%M:%SZ)" "${token:--}" "$*" >>"$root/journal"
+make_scratch() { # sets $scratch, a directory that lasts as long as this call
+	[ -z "$scratch" ] || return 0
+	scratch=$(mktemp -d /run/windlass.XXXXXX) || end failed "cannot write to /run"
+	trap 'rm -rf "$scratch"' EXIT
+}
+
+read_uptime() { # sets $now, in hundredths of a second
+	read -r now _ </proc/uptime
+	now=$((${now%.*} * 100 + 1${now#*.} - 100))
+}
+
+say() { # say SENTENCE: a line in the journal. A time stamp serves until its second ends
+	read_uptime
+	if [ "$now" -ge "$stamp_ends" ]; then
+		stamp=$(date -u '+%Y-%m-%dT%H:%M:%SZ %N')
+		stamp_ends=$((now + 200 - 1${stamp#* } / 10000000))
+	fi
+	printf '%s %s %s\n' "${stamp% *}" "${token:--}" "$*" >>"$root/journal"
 }
 
 progress() { # progress line|action|phase WORDS: for whoever follows the roll. Actions add plain lines, through $WINDLASS_PROGRESS
@@ -28,6 +44,7 @@ try() { # try WORDS COMMAND…: runs it, and ends with its last words when it fa
 }
 
 unwritable() { # the shell's own words do not tell a full disk from a read-only one
+	make_scratch
 	dd status=none if=/dev/zero of="$root/probe" bs=4096 count=1 2>"$scratch/err"
 	rm -f "$root/probe"
 	end failed "cannot write to $root: $(last_words)"
@@ -69,6 +86,14 @@ each() { # each LIST COMMAND…: with the list's lines as further arguments. Onl
 	if [ -n "$each_word" ]; then xargs -r -a "$each_list" "$@"; else "$@" $each_words; fi </dev/null
 }
 
+with_paths() { # with_paths PATHS COMMAND…: as `each`, for paths between spaces or newlines
+	[ -n "$1" ] || return 0
+	each_words=$1
+	shift
+	# shellcheck disable=SC2086 # paths have neither spaces nor patterns
+	if [ ${#each_words} -lt 60000 ]; then "$@" $each_words </dev/null; else printf '%s\n' "$each_words" | xargs "$@"; fi
+}
+
 point() { # point LINK DIGEST: a link into releases/, or none for "-"
 	if [ "$2" = - ]; then
 		rm -f "$root/$1"
@@ -92,8 +117,15 @@ set_phase() {
 	say "$1"
 }
 
-answer_exit() { # answer_exit KEY OUTPUT
-	read -r code <"$scratch/code"
-	case $code in 124 | 137) code=timeout ;; esac
-	printf '%s\t%s\t%s\n' "$1" "$code" "${2:--}"
-}
+answer_exit() { # answer_exit KEY REST COMMAND…: the line "KEY status output". The command REST gets what is too long to show
+	answer_key=$1 answer_rest=$2
+	shift 2
+	output=$({
+		"$@" 4>&-
+		set -- $?
+		case $1 in 124 | 137) set -- timeout ;; esac
+		printf '%s\t%s\t' "$answer_key" "$1" >&4
+	} | { scrub 65536 && "$answer_rest" >/dev/null; echo .; })
+	if [ "$output" = . ]; then printf %s -; else printf %s "${output%.}" | base64 -w 0; fi
+	echo
+} 4>&1

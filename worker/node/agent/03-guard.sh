@@ -2,8 +2,9 @@
 # ---- Who may act --------------------------------------------------------------------------------------
 
 lock() { # lock [SECONDS [--shared]]: one call at a time, unless all share; children are not given the lock
-	{ [ -d "$root" ] || mkdir -p "$root"; } 2>"$scratch/err" && true 2>>"$scratch/err" >>"$root/lock" ||
-		end failed "cannot write to $root: $(last_words)"
+	if ! true 2>/dev/null >>"$root/lock"; then
+		refusal=$({ mkdir -p "$root" && true >>"$root/lock"; } 2>&1) || end failed "cannot write to $root: $refusal"
+	fi
 	exec 9>>"$root/lock"
 	flock ${1:+-w "$1"} ${2:+"$2"} 9 || end busy "another call has been running on this node for ${1-} seconds"
 	true >"$in_use"

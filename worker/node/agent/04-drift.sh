@@ -4,9 +4,10 @@
 look() { # look LIST: what is there, unsorted, as files in $scratch
 	each "$1" stat -c "%n$tab%F$tab%04a$tab%U:%G$tab%s$tab%d-%i-%.9Z" >"$scratch/stat" 2>/dev/null
 	true >"$scratch/large"
-	awk -F "$tab" -v large="$scratch/large" '
+	small=$(awk -F "$tab" -v large="$scratch/large" '
 		$2 ~ /^regular/ { if ($5 > 8388608) print $6, $1 >large; else print $1 }
-	' "$scratch/stat" | xargs -r sha256sum >"$scratch/sums" 2>/dev/null
+	' "$scratch/stat")
+	with_paths "$small" sha256sum >"$scratch/sums" 2>/dev/null
 	[ ! -s "$scratch/large" ] || large_sums <"$scratch/large" >>"$scratch/sums"
 }
 
@@ -23,11 +24,11 @@ large_sums() (
 	done
 )
 
-wanted() { # wanted MANIFEST: lines "path sha256 mode owner flags", serials as they were bound
+wanted() { # wanted MANIFEST [LIST]: lines "path sha256 mode owner flags", serials as they were bound; their paths in LIST
 	[ -f "$1" ] || return 0
 	# Only records are opened: some awks end at a directory.
 	{ ! exists "$root"/serials/* "$root"/serials/.[!.]* || find "$root/serials" -xtype f -printf '/%P\n'; } |
-		root=$root awk -F "$tab" -v OFS="$tab" '
+		root=$root awk -F "$tab" -v OFS="$tab" -v paths="${2:-/dev/null}" '
 			!listed { noted[$0]; next }
 			$4 ~ /serial/ && $6 in noted {
 				record = ENVIRON["root"] "/serials" $6
@@ -37,7 +38,7 @@ wanted() { # wanted MANIFEST: lines "path sha256 mode owner flags", serials as t
 				}
 				close(record)
 			}
-			{ print $6, $1, $2, $3, $4 }
+			{ print $6, $1, $2, $3, $4; print $6 >paths }
 		' - listed=1 "$1"
 }
 
@@ -46,8 +47,7 @@ expected() { # expected MANIFEST: the same, sorted
 }
 
 drift() { # drift DIGEST: lines "drift path kind" for files that are not as this release says
-	wanted "$root/releases/$1/manifest" >"$scratch/want" || end failed "cannot read the manifest of release $1"
-	cut -f 1 "$scratch/want" >"$scratch/paths"
+	wanted "$root/releases/$1/manifest" "$scratch/paths" >"$scratch/want" || end failed "cannot read the manifest of release $1"
 	look "$scratch/paths"
 	# Two digests that are digits and one "e" would be compared as numbers, if they were not made strings.
 	awk -F "$tab" -v OFS="$tab" '

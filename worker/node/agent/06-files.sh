@@ -10,11 +10,18 @@ bring() { # bring DIR LIST: lays files of DIR beside their final places, with ow
 }
 
 swap() { # renames what was brought over what is there: each file is the old or the new one, never half
+	emptied=''
 	while read -r dir; do
-		[ -d "$dir/.windlass-new" ] || continue
-		find "$dir/.windlass-new" -mindepth 1 -exec mv -f -t "$dir/" {} + && rmdir "$dir/.windlass-new" || return 1
+		new=$dir/.windlass-new
+		[ -d "$new" ] || continue
+		move_up "$new"/* && move_up "$new"/.[!.]* && move_up "$new"/..?* || return 1
+		emptied="$emptied $new"
 	done <"$scratch/dirs"
+	# Not rmdir: through a link, one directory may be listed twice.
+	with_paths "$emptied" rm -df
 }
+
+move_up() { ! exists "$1" || with_paths "$*" mv -f -t "$dir/"; }
 
 drop_brought() { # what an activation left that never began to change anything
 	while read -r dir; do discard "$dir/.windlass-new"; done <"$scratch/dirs"
@@ -32,9 +39,10 @@ drop_empty_dirs() { # those that this agent made
 	return 0
 }
 
-keep() { # copies of every file about to change, before anything does
+keep() { # copies of every file about to change, before anything does; sets $copies to their number
+	copies=0
 	while read -r path; do
-		if [ -e "$path" ] || [ -L "$path" ]; then printf '.%s\n' "$path"; else printf '%s\n' "$path" >&3; fi
+		if exists "$path"; then copies=$((copies + 1)) && printf '.%s\n' "$path"; else printf '%s\n' "$path" >&3; fi
 	done <"$scratch/change" >"$scratch/present" 3>"$at/absent"
 	# shellcheck disable=SC2086 # a list of options
 	tar -C / -cf "$at/keep.tar" $whole --hard-dereference --no-recursion -T "$scratch/present" || return 1

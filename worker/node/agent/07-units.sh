@@ -10,21 +10,31 @@ changed_links() { # changed_links BEFORE: paths of the links that are not as the
 	[ -z "$differing" ] || printf '%s\n' "$differing" | sed "s/^$tab//; s/$tab.*//" | sort -u
 }
 
+note_relinked() { # an empty list cannot be left half written
+	relinked=$(changed_links "$at/links")
+	if [ -n "$relinked" ]; then put "$at/relinked" "$relinked"; else true >"$at/relinked" && sync "$at/relinked"; fi
+}
+
 put_link() { # put_link PATH TARGET: never over a file
 	[ -e "$1" ] && [ ! -L "$1" ] || (umask 022 && mkdir -p "${1%/*}" && ln -sfn "$2" "$1")
 }
 
-states() { # states LIST: for each of these units "load active enabled invocation job"
-	xargs -r -d '\n' systemctl show -p Id -p LoadState -p ActiveState -p UnitFileState -p InvocationID -p Job -- <"$1" 2>/dev/null |
-		awk -F = -v OFS="$tab" '
+states() { # states LIST: its lines, which begin with a unit, each followed by "load active enabled invocation job"
+	[ -s "$1" ] || return 0
+	unit_list=$1
+	set --
+	while IFS=$tab read -r listed _; do set -- "$@" "$listed"; done <"$unit_list"
+	systemctl show -p Id -p LoadState -p ActiveState -p UnitFileState -p InvocationID -p Job -- "$@" 2>/dev/null |
+		awk -F = -v OFS="$tab" -v list="$unit_list" '
 			function of(key) { return value[key] == "" ? "-" : value[key] }
 			function tell() {
-				if ("Id" in value) print of("LoadState"), of("ActiveState"), of("UnitFileState"), of("InvocationID"), of("Job")
+				if (("Id" in value) && (getline line <list) > 0)
+					print line, of("LoadState"), of("ActiveState"), of("UnitFileState"), of("InvocationID"), of("Job")
 				split("", value)
 			}
 			$0 == "" { tell(); next }
 			{ value[$1] = $2 }
-			END { tell() }
+			END { tell(); while ((getline line <list) > 0) print line, "" }
 		'
 }
 
@@ -32,8 +42,7 @@ note_units() { # before a step runs. Taking the node out of service may stop uni
 	[ ! -e "$at/drained" ] || [ ! -e "$at/units" ] || return 0
 	discard "$at/units" "$at/relinked" "$at/links.back"
 	links >"$at/links" && sed -n "s/^unit$tab//p" "$at/turn" >"$scratch/named" || return 1
-	cut -f 1 "$scratch/named" >"$scratch/units"
-	states "$scratch/units" | paste "$scratch/named" - >"$at/units.new" && mv -f "$at/units.new" "$at/units"
+	states "$scratch/named" >"$at/units.new" && mv -f "$at/units.new" "$at/units"
 }
 
 # Sets $spared to the backward steps that are left out: those that would remove a component whose units were all in use
@@ -81,8 +90,7 @@ restore_units() {
 	[ -f "$at/units" ] || return 0
 	true >"$scratch/verbs"
 	stop_orphans && restore_links || return 1
-	cut -f 1 "$at/units" >"$scratch/units"
-	states "$scratch/units" | paste "$at/units" - | awk -F "$tab" -v OFS="$tab" '
+	states "$at/units" | awk -F "$tab" -v OFS="$tab" '
 		NF < 13 { next }
 		{ runs = $10 ~ /^(active|reloading|refreshing)$/; new = $3 == "joins" }
 		# It ran without a file, so nothing can start it again.

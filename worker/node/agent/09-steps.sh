@@ -48,8 +48,7 @@ steps() { # steps KIND: runs the turn's commands of this kind in order; says in 
 read_timer() { # sets timer, its unit; now and deadline, in hundredths of a second. That of an older agent has the deadline 0
 	get "$at/armed"
 	timer=$got
-	read -r now _ </proc/uptime
-	now=$((${now%.*} * 100 + 1${now#*.} - 100))
+	read_uptime
 	get "$at/deadline"
 	case $got in "$timer "[1-9]*) deadline=${got#* } ;; *) deadline=0 ;; esac
 }

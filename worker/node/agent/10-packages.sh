@@ -3,6 +3,7 @@
 
 restore_policy() { # also after an installation that was killed
 	[ -e "$root/policy-rc.d.ours" ] || return 0
+	make_scratch
 	hold_links
 	if [ -e "$root/policy-rc.d.kept" ]; then cp -p "$root/policy-rc.d.kept" "$policy"; else rm -f "$policy"; fi
 	# With all that the packages' scripts wrote.
@@ -58,21 +59,27 @@ choose_package() { # choose_package PACKAGE…: sets $got. That a later one is i
 	printf '%s\n' "$got" >"$choice"
 }
 
-install_packages() { # install_packages TURN
-	[ -e "$root/installing" ] || grep -qE "^(package|either)$tab" "$1" || return 0
-	sed -n "s/^package$tab//p" "$1" >"$scratch/packages"
-	sed -n "s/^either$tab//p" "$1" >"$scratch/either"
-	while read -r names; do
+find_missing() { # find_missing TURN: sets $missing to its packages that are not installed, a line each
+	needed='' missing=''
+	sed -nE "s/^(package|either)$tab//p" "$1" >"$scratch/packages"
+	while read -r got; do
 		# shellcheck disable=SC2086 # a list of names
-		choose_package $names </dev/null
-		printf '%s\n' "$got" >>"$scratch/packages"
-	done <"$scratch/either"
-	sort -u -o "$scratch/packages" "$scratch/packages"
-	xargs -r dpkg-query -W -f '${db:Status-Abbrev}\t${Package}\n' <"$scratch/packages" 2>/dev/null |
-		sed -n "s/^.i $tab//p" | sort -u | comm -23 "$scratch/packages" - >"$scratch/missing"
+		case $got in *' '*) choose_package $got </dev/null ;; esac
+		needed="$needed $got"
+	done <"$scratch/packages"
+	[ -n "$needed" ] || return 0
+	# shellcheck disable=SC2086 # a list of names
+	installed=$(dpkg-query -W -f '<${db:Status-Abbrev}${Package}>' $needed 2>/dev/null)
+	for package in $needed; do
+		case $installed in *'<'?"i $package>"*) ;; *) missing=$missing$package$newline ;; esac
+	done
+}
+
+install_packages() { # install_packages TURN
+	find_missing "$1"
 	[ ! -e "$root/installing" ] || finish_installation
-	[ -s "$scratch/missing" ] || return 0
-	missing=$(xargs <"$scratch/missing")
+	[ -n "$missing" ] || return 0
+	missing=$(printf %s "$missing" | sort -u | xargs)
 	say "installing $missing"
 	progress line "installs $missing"
 	# This waits for another apt before services are held, which would hold that one's too.

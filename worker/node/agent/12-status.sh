@@ -59,13 +59,12 @@ verb_claim() { # under the lock: nothing happens between what was noted before a
 	verb_status
 }
 
+probe() { timeout -k 2 "$1" sh -eu "$scratch/script" </dev/null 2>&1; }
+
 verb_run() { # verb_run SECONDS
+	# A file, because a probe may read its own text.
 	cat >"$scratch/script"
-	output=$({
-		timeout -k 2 "$1" sh -eu "$scratch/script" </dev/null 2>&1
-		echo $? >"$scratch/code"
-	} | scrub 65536 | base64 -w 0)
-	answer_exit exit "$output"
+	answer_exit exit true probe "$1"
 	end ok
 }
 

@@ -43,14 +43,15 @@ verb_asked() { # verb_asked DIR
 		dir=$scratch/$number
 		mkdir -p "$dir" && cd "$dir" || exit 1
 		[ ! -d "$1/script/$number.d" ] || cp -R "$1/script/$number.d/." .
-		output=$({
-			timeout -k 2 "$limit" env -i PATH="$PATH" HOME=/root LC_ALL=C.UTF-8 WINDLASS_NEW="$1/new" \
-				sh -eu "$1/script/$number" <"$1/script/$number.in" 2>"$scratch/err"
-			code=$?
-			echo "$code" >"$scratch/code"
-			[ "$code" = 0 ] || tail -n 3 "$scratch/err"
-		} | { scrub 65536 && cat >/dev/null; } | base64 -w 0)
-		answer_exit "answer$tab$number" "$output"
+		answer_exit "answer$tab$number" cat run_question "$1"
 	done <"$1/questions"
 	exit 0
+}
+
+run_question() { # run_question DIR
+	timeout -k 2 "$limit" env -i PATH="$PATH" HOME=/root LC_ALL=C.UTF-8 WINDLASS_NEW="$1/new" \
+		sh -eu "$1/script/$number" <"$1/script/$number.in" 2>"$scratch/err"
+	code=$?
+	[ "$code" = 0 ] || tail -n 3 "$scratch/err"
+	return "$code"
 }

@@ -25,6 +25,7 @@ verb_stage() { # verb_stage TOKEN
 	put "$root/attempt" "$token" || unwritable
 	say "staged $target over $base"
 	tidy
+	trim_journal
 	printf 'phase\tstaged\n'
 	end ok
 }
@@ -32,10 +33,12 @@ verb_stage() { # verb_stage TOKEN
 verify() { # nothing counts before every file is what the manifest says, and nothing else is there
 	[ -f "$in/manifest" ] && [ -f "$in/turn" ] && [ -f "$in/release.json" ] && [ -d "$in/files" ] ||
 		end failed "the upload was interrupted: parts of the release are missing"
-	[ -z "$(find "$in" ! -type f ! -type d -print -quit)" ] && [ "$(find "$in/files" -type f | wc -l)" = "$(wc -l <"$in/manifest")" ] ||
-		end failed "the upload does not match its manifest"
+	# Both print an "f" for each file.
+	uploaded=$(find "$in" ! -type f ! -type d -printf x -o -type f -path "$in/files/*" -printf f)
+	listed=$(awk -F "$tab" -v sums="$scratch/sums" '{ printf "f"; print $1 "  ." $6 >sums }' "$in/manifest") ||
+		end failed "cannot read the manifest"
+	[ "$uploaded" = "$listed" ] || end failed "the upload does not match its manifest"
 	[ -s "$in/manifest" ] || return 0
-	sed "s,^\([0-9a-f]\{64\}\)$tab.*$tab/\(.*\)\$,\1  ./\2," "$in/manifest" >"$scratch/sums"
 	(cd "$in/files" && sha256sum --quiet --strict -c "$scratch/sums") >"$scratch/err" 2>&1 ||
 		end failed "a file arrived damaged: $(last_words)"
 }
@@ -112,7 +115,7 @@ WantedBy=$2"
 	printf '%s\n' "$1" >>"$scratch/enable"
 }
 
-tidy() { # releases and attempts that nothing refers to
+tidy() { # tidy [PATH…]: removes these, and the releases and attempts that nothing refers to
 	get "$root/confirmed"
 	last=$got
 	kept=" $token $last "
@@ -121,10 +124,14 @@ tidy() { # releases and attempts that nothing refers to
 	pointed previous
 	releases="$releases$got "
 	for path in "$root"/attempts/* "$root"/releases/*; do
-		case "$kept$releases" in *" ${path##*/} "*) ;; *) rm -rf "$path" ;; esac
+		case "$kept$releases" in *" ${path##*/} "*) ;; *) set -- "$@" "$path" ;; esac
 	done
+	discard "$@"
 	[ ! -d "$root/fetched" ] || find "$root/fetched" -type f -links 1 -delete
 	# Another version may have staged, and is then the one that a boot calls.
 	for path in "$root"/agent-*; do [ "$path" = "$self" ] || [ "$path" -ef "$root/agent" ] || rm -f "$path"; done
+}
+
+trim_journal() {
 	[ "$(wc -l <"$root/journal")" -lt 20000 ] || { tail -n 10000 "$root/journal" >"$root/journal.new" && mv -f "$root/journal.new" "$root/journal"; }
 }

@@ -43,7 +43,7 @@ verb_activate() { # verb_activate TOKEN SECONDS
 		failed_back "$failed: $(quoted_log | tail -n 1)"
 	}
 	steps forward || failed_back "$failed"
-	changed_links "$at/links" | save "$at/relinked" || failed_back "cannot write to $root"
+	note_relinked || failed_back "cannot write to $root"
 	# The worker's time to come back begins now, however long the steps took.
 	set_deadline "$2" || failed_back "cannot arm the rollback timer"
 	set_phase activated || failed_back "cannot write to $root"
@@ -69,14 +69,15 @@ prepare_files() {
 }
 
 reserve() { # the old files once more, in whole blocks, and something for notes
-	size=$(($(stat -c %s "$at/keep.tar") + 4096 * $(wc -l <"$scratch/present") + 1048576))
+	size=$(($(stat -c %s "$at/keep.tar") + 4096 * copies + 1048576))
 	fallocate -l "$size" "$at/reserve" || head -c "$size" /dev/zero >"$at/reserve"
 }
 
 change_files() {
 	[ ! -s "$at/new-dirs" ] || cat "$at/new-dirs" >>"$root/dirs" || return 1
 	[ ! -d "$at/serials" ] || cp -R "$at/serials/." "$root/serials/" || return 1
-	sync -f "$root" && swap && each "$scratch/remove" rm -f || return 1
+	if [ -s "$at/new-dirs" ] || [ -d "$at/serials" ]; then sync -f "$root" || return 1; fi
+	swap && each "$scratch/remove" rm -f || return 1
 	[ ! -s "$scratch/remove" ] || drop_empty_dirs
 	release_links && to_disk
 }
@@ -134,8 +135,7 @@ verb_confirm() {
 		{ changed_settings && cp "$scratch/settings" "$at/kernel" || discard "$at/kernel"; } &
 		clear_name
 		disarm
-		discard "$at/bound" "$at/serials"
-		tidy
+		tidy "$at/bound" "$at/serials"
 		wait
 		;;
 	*) refuse_phase ;;

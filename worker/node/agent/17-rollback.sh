@@ -69,7 +69,7 @@ go_back() { # go_back REASON: as it was before this attempt. Every part of it ma
 
 note_going() { # what the steps do to links is undone, whenever they were killed
 	[ -f "$at/units" ] || return 0
-	[ -e "$at/relinked" ] || changed_links "$at/links" | save "$at/relinked" || return 1
+	[ -e "$at/relinked" ] || note_relinked || return 1
 	[ -e "$at/links.back" ] || links | save "$at/links.back" || return 1
 	[ ! -f "$at/held" ] || [ -f "$root/held" ] || save "$root/held" <"$at/held"
 }

@@ -38,7 +38,9 @@ alone() { # `state` may open the data, so it runs neither twice at once nor besi
 ask() { # ask SCRIPT: sets said, or fails
 	timeout -k 2 30 sh -eu "$1" </dev/null >"$scratch/said" 2>"$scratch/err" 7>&- 8>&- 9>&-
 	code=$?
-	said=$(tail -c 4096 "$scratch/said" | grep -a . | tail -n 1)
+	# Most answers are one short line.
+	{ IFS= read -r said && ! IFS= read -r more && [ -z "$more" ] && [ ${#said} -lt 4096 ]; } <"$scratch/said" ||
+		said=$(tail -c 4096 "$scratch/said" | grep -a . | tail -n 1)
 	# The worker compares ids and names, so an answer stays as it is. Any other line is only shown.
 	printf '%s\n' "$said" | grep -qaxE '\s*(none|out|in)(\s+(id=\S+|position=[0-9]+|members=\S*))*\s*' ||
 		said=$(grep -a . "$scratch/said" | tail -n 1 | scrub 4096)
@@ -103,8 +105,10 @@ verb_note() { # verb_note NAME DIGEST
 	end ok
 }
 
-of_job() { # of_job KEY
-	sed -n "s/^$1$tab//p" "$in/job"
+of_job() { # of_job KEY: its values, a line each
+	while IFS=$tab read -r job_key job_value; do
+		[ "$job_key" != "$1" ] || printf '%s\n' "$job_value"
+	done <"$in/job"
 }
 
 verb_job() { # stdin: job, variables, input, script/; state and said, if it must still say that; note, for afterwards
@@ -128,7 +132,7 @@ verb_job() { # stdin: job, variables, input, script/; state and said, if it must
 	mkdir -p "$at" && true >"$at/log" || unwritable
 	if job_steps; then
 		[ ! -f "$in/note" ] || keep_note <"$in/note"
-		of_job clears | sed "s,^,$at/due-," | xargs -r rm -f
+		for due in $(of_job clears); do discard "$at/due-$due"; done
 	fi
 	if [ "$(of_job kind)" = remove ] || { [ -n "$failed" ] && [ -n "$(of_job stops)" ] && ! is_in; }; then
 		surely_stop >>"$at/log" 2>&1
@@ -153,9 +157,9 @@ job_steps() {
 	printed=$at/log
 	# An invitation may be a secret, and stays off the disk.
 	[ "$(of_job kind)" != invite ] || printed=$scratch/printed
-	grep "^step$tab" "$in/job" >"$scratch/steps"
+	of_job step >"$scratch/steps"
 	true >"$scratch/changed"
-	while IFS=$tab read -r _ number limit label; do
+	while IFS=$tab read -r number limit label; do
 		say "$name: $label"
 		progress action "$name: $label"
 		mark_log

@@ -25,8 +25,7 @@ main() {
 		esac
 		shift 2
 	done
-	scratch=$(mktemp -d /run/windlass.XXXXXX) || end failed "cannot write to /run"
-	trap 'rm -rf "$scratch"' EXIT
+	case $verb in glance | extend | listening | inside) ;; *) make_scratch ;; esac
 	case $verb in
 	inspect | listening | claim | forget | recover | job) "verb_$verb" ;;
 	status) verb_status '' "${1-}" ;;
@@ -39,9 +38,9 @@ main() {
 	task-end) verb_task_end "${1-}" ;;
 	read) verb_read '!p' ;;
 	read-secret) verb_read p ;;
-	stage | check | confirm | inside | asked | run) "verb_$verb" "${1-}" ;;
+	stage | check | confirm | asked | run) "verb_$verb" "${1-}" ;;
 	drain | undrain) verb_drain "$verb" "${1-}" ;;
-	activate | extend | rollback | deadman | logs | note) "verb_$verb" "${1-}" "${2-}" ;;
+	activate | extend | rollback | deadman | logs | note | inside) "verb_$verb" "${1-}" "${2-}" ;;
 	*) end refused "there is no verb $verb" ;;
 	esac
 }

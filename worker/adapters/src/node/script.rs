@@ -59,4 +59,31 @@ mod tests {
             .unwrap();
         assert!(parts.stdout == TEXT.as_bytes());
     }
+
+    #[test]
+    fn a_probe_answers_with_its_status_and_without_secrets() {
+        let root = tempfile::tempdir().unwrap();
+        let release = root.path().join("releases/one");
+        std::fs::create_dir_all(&release).unwrap();
+        std::fs::write(release.join("secrets"), "horse\n").unwrap();
+        // Only root may write to /run.
+        let agent = TEXT.replace("/run/windlass.", "./windlass.");
+        std::fs::write(root.path().join("agent"), agent).unwrap();
+        for (probe, wanted) in [
+            ("", "0\t-"),
+            ("cat\nexit 3", "3\t-"),
+            ("grep -q itself $0", "0\t-"),
+            // "<secret>\n"
+            ("echo horse >&2; false; echo on", "1\tPHNlY3JldD4K"),
+        ] {
+            let answer = Command::new("sh")
+                .args(["-c", r#"printf %s "$0" | sh agent run 60"#, probe])
+                .env("WINDLASS_ROOT", root.path())
+                .current_dir(root.path())
+                .output()
+                .unwrap();
+            let answer = String::from_utf8(answer.stdout).unwrap();
+            assert_eq!(answer, format!("exit\t{wanted}\nend\tok\t\n"));
+        }
+    }
 }
