@@ -16,7 +16,8 @@ _reported: list[tuple[float, str]] = []
 def step(text: str) -> None:
     if os.environ.get("WINDLASS_ROLLBACK"):
         text += " (rollback)"
-    print(text, flush=True)
+    # In one piece, because threads report too.
+    print(f"{text}\n", end="", flush=True)
     journal(text)
     _report(text)
 

@@ -36,7 +36,7 @@ echo open-sesame | windlass secret set token
 mkdir -p registries
 echo '{ address: "127.0.0.1:5002", user: me, password: token }' >registries/private.yaml
 
-step "three services on three nodes share one build, and a pinned service is built on its node"
+step "four services on three nodes share one build, and a pinned service is built on its node"
 stack cms <<END
 x-app: &app
   build: { context: app, target: site, args: { RELEASE: "1" }, secrets: [token] }
@@ -45,6 +45,7 @@ x-app: &app
 services:
   setup: { <<: *app, command: /own/bin/hello }
   worker: { <<: *app, command: sleep 9999, x-node: vps3 }
+  timer: { <<: *app, command: sleep 9999, x-node: vps3 }
   web:
     <<: *app
     ports: ["9001:8000"]
@@ -113,6 +114,13 @@ shows roll
 is "again"$'\n'"$cached" inside vps3 cms_web '/own/bin/hello; cat /cached'
 is 3 reported ': building '
 is 2 reported 'received 0.3 MiB'
+is 2 reported 'cms: receiving 1 of '
+is 0 reported 'an unknown size'
+# Both copies began before either ended.
+is $'copying\ncopying\nreceived\nreceived' on vps1 "journalctl -o cat -t windlass-stacks | grep -owE 'copying|received' | tail -n 4"
+# The worker and the timer.
+is 1 reported 'cms: updating '
+is again inside vps3 cms_timer /own/bin/hello
 is "$(built vps1)" built vps3
 
 step "going back builds nothing, even if the builder has lost the image"
@@ -122,6 +130,17 @@ roll
 is hello inside vps1 cms_web /own/bin/hello
 is 3 reported ': building '
 is 1 reported 'from vps2 to vps1'
+
+step "a slow starter passes, and its failing check is shown without its secret"
+sed -i '/^  timer:/r /dev/stdin' stacks/cms/compose.yaml <<'END'
+  warm:
+    <<: *app
+    x-node: vps1
+    command: [sh, -c, "sleep 15; true >/dev/shm/warm; exec sleep 9999"]
+    healthcheck: { test: [CMD, sh, -c, "echo cold $$SECRET_KEY; test -e /dev/shm/warm"], interval: 1s, start_period: 60s }
+END
+roll
+is 1 reported "waiting for warm, which fails its health check (cold \${token})"
 
 step "a build that needs too much memory fails"
 before=$(containers vps1 cms_web)

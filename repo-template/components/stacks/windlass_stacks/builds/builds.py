@@ -18,6 +18,8 @@ from .plan import PREFIX, Build, Copy, Peer
 from .work import Report
 
 LONGEST_STEP = 100
+# Pairs of a node and an image.
+_delivered: set[tuple[str, str]] = set()
 
 
 def provide(stacks: Sequence[Stack]) -> None:
@@ -38,6 +40,11 @@ def provide_here(service: Service) -> None:
         _deliver(service, [node().name], service.nodes, _survey([image]))
         if not build_transfer.layers([image]):
             raise StepError(f"{service}: no node has this image any more, and a rollback builds nothing")
+
+
+def is_delivered(node_name: str, image: str) -> bool:
+    """Whether the node has confirmed to this process that it has the built image."""
+    return (node_name, image) in _delivered
 
 
 def perform(message: Json, report: Report) -> Json:
@@ -82,23 +89,31 @@ def _survey(images: list[str]) -> list[Peer]:
 def _deliver(service: Service, targets: list[str], nodes: list[str], peers: list[Peer]) -> None:
     image, by_name = service.compose.image, {peer.name: peer for peer in peers}
     builders = [] if is_rollback() else [*node().vars.builders, *nodes]
+    copies = []
     for step in build_plan.steps(image, targets, builders, peers):
-        match step:
-            case Build(name):
-                by_name[name] = _build(service, name)
-            case Copy(source, target):
-                progress.step(f"{service.stack}: copying {version_of(image)} from {source} to {target}")
-                message = {"verb": "fetch", "images": [image], "source": source, "layers": by_name[source].images[image]}
-                try:
-                    _on(target, message, _reporter(service))
-                except StepError as error:
-                    raise RetryLater(f"{service} cannot be copied from {source} to {target}: {error}") from error
+        if isinstance(step, Build):
+            by_name[step.node] = _build(service, step.node)
+        else:
+            copies.append(step)
+    with ThreadPoolExecutor(len(copies) or 1) as pool:
+        receivers = list(pool.map(lambda copy: _copy(service, copy, by_name[copy.source].images[image]), copies))
+    _delivered.update((peer.name, image) for peer in (*by_name.values(), *receivers) if image in peer.images)
 
 
-def _reporter(service: Service) -> Report:
+def _copy(service: Service, copy: Copy, layers: list[str]) -> Peer:
+    image = service.compose.image
+    progress.step(f"{service.stack}: copying {version_of(image)} from {copy.source} to {copy.target}")
+    message = {"verb": "fetch", "images": [image], "source": copy.source, "layers": layers}
+    try:
+        return _on(copy.target, message, _reporter(service, f" on {copy.target}"))
+    except StepError as error:
+        raise RetryLater(f"{service} cannot be copied from {copy.source} to {copy.target}: {error}") from error
+
+
+def _reporter(service: Service, suffix: str = "") -> Report:
     def report(text: str) -> None:
         if text:
-            progress.step(f"{service.stack}: {logs.shown(service, text)[:LONGEST_STEP]}")
+            progress.step(f"{service.stack}: {logs.shown(service, text)[:LONGEST_STEP]}{suffix}")
         progress.heartbeat()
 
     return report

@@ -47,6 +47,8 @@ def secured(connection: socket.socket, is_server: bool) -> Iterator[BufferedRWPa
         print(*(line for line in lines if line and ":" not in line), sep="\n", file=key, flush=True)
         context.load_cert_chain(CERTIFICATES / "swarm-node.crt", f"/proc/self/fd/{key.fileno()}", password="")
     connection.settimeout(HANDSHAKE)
+    # Otherwise a short message waits until the last one is acknowledged.
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     with context.wrap_socket(connection, server_side=is_server) as wrapped:
         subject = cast(Json, wrapped.getpeercert())["subject"]
         if not any(("organizationalUnitName", MANAGER) in part for part in subject):

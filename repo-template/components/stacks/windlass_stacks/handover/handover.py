@@ -86,7 +86,8 @@ def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
         standby.put(update.name, spec["Name"])
         raise
     else:
-        drain.reopen(service.tcp_ports)
+        if service.tcp_ports:
+            drain.reopen(service.tcp_ports)
         # Docker deletes the log with the service.
         for task in services.running(old)[-1:]:
             logs.keep(service, task, logs.read(service, task, tail=200), has_failed=False)

@@ -2,7 +2,6 @@
 
 import re
 from contextlib import suppress
-from dataclasses import dataclass
 from pathlib import Path
 
 from windlass_lib.docker import Json
@@ -13,6 +12,7 @@ from ..definitions import Service, node
 from ..errors import StepError
 from ..swarm import processes, services
 from . import plan as handover_plan
+from .plan import Usage
 from .sockets import Sockets
 
 
@@ -23,15 +23,6 @@ class NoRoom(StepError):
             f"{self.summary}. The old container keeps serving. Make room, or accept a short outage with "
             "`deploy: { update_config: { order: stop-first } }`"
         )
-
-
-@dataclass(frozen=True)
-class Usage:
-    """Of a service's containers on one node, in bytes."""
-
-    used: list[int]
-    available: int
-    is_listening: bool
 
 
 def _bytes(listing: str, keys: str) -> int:

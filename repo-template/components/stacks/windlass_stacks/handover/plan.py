@@ -67,6 +67,15 @@ def can_run_twice(service: Service, is_planned_for_here: bool) -> bool:
     return len(service.nodes) == 1 or (service.compose.replicas == 1 and not service.compose.is_global)
 
 
+@dataclass(frozen=True)
+class Usage:
+    """Of a service's containers on one node, in bytes."""
+
+    used: list[int]
+    available: int
+    is_listening: bool
+
+
 def needed_memory(service: Service, used: list[int]) -> int:
     """`used` has the bytes of each old container, which are the best guess for a new one."""
     each = max(*used, service.compose.reservations.memory or 0)

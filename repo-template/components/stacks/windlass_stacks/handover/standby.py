@@ -20,7 +20,7 @@ def get(name: str) -> str:
 
 def put(name: str, swarm_name: str) -> None:
     FOLDER.mkdir(parents=True, exist_ok=True)
-    temporary = FOLDER / ".new"
+    temporary = FOLDER / f".{name}"
     temporary.write_text(swarm_name)
     _sync(temporary)
     temporary.replace(FOLDER / name)

@@ -9,7 +9,7 @@ from functools import partial
 from windlass_lib.docker import Json
 
 from .. import progress
-from ..builds import peers as build_peers
+from ..builds import builds, peers as build_peers
 from ..builds.work import Report
 from ..definitions import Stack, reserve_of, short_image
 from ..errors import RetryLater, StepError
@@ -36,7 +36,7 @@ def deliver(now: list[tuple[str, str]], later: list[tuple[str, str]]) -> None:
     """Takes pairs of a node and an image. What a node needs only `later`, it may still pull in its turn."""
 
     def to_node(name: str) -> None:
-        needed = sorted({image for other, image in now if other == name})
+        needed = sorted({image for other, image in now if other == name and not builds.is_delivered(name, image)})
         has_pulled = _pull_on(name, needed, is_required=True)
         for image in needed:
             if images.is_built(image) or not has_pulled:

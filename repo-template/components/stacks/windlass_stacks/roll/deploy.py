@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
@@ -9,23 +10,27 @@ from typing import assert_never
 
 from windlass_lib import docker
 
+from .. import progress
 from ..builds import stored
 from ..database import guard as database_guard
 from ..definitions import Service, Stack, is_rollback, node
 from ..errors import RetryLater, StepError
-from ..handover import drain, handover
+from ..handover import drain, handover, memory
+from ..handover.plan import Usage
 from ..images import facts as image_facts, images, prefetch
 from ..keep import guard as keep_guard, plan as keep_plan
 from ..move import guard as move_guard
 from ..status import logs
 from ..storage import consent, guard, volumes
 from ..swarm import helpers, jobs, records, services, spec
-from . import new_machine, plan as roll_plan, retention, update_plan, updates
-from .plan import Chore, Deploy, DeployElsewhere, Provide, Step, Switch, Verify
+from . import new_machine, plan as roll_plan, retention, update_plan, updates, worker_plan
+from .plan import Chore, Deploy, DeployElsewhere, DeployTogether, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
 
 # Tells `switch` that this node is the last to roll back, so what the failed release added can go.
 LAST_TO_ROLL_BACK = Path("/run/windlass-stacks.last")
+# Each update may query another node, which accepts eight connections from this one.
+WORKERS_AT_ONCE = 4
 
 
 def prepare(stacks: list[Stack]) -> None:
@@ -134,11 +139,13 @@ def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) ->
         """Empty if a rollback could not plan it."""
         return [update for update in planned if update.service is service]
 
-    for step in steps:
+    for step in steps if is_rollback() else worker_plan.grouped(steps, planned, _usages):
         match step:
             case Deploy(update, verify_later):
                 with _lenient_in_rollback():
                     _deploy(update, stacks, verify_later)
+            case DeployTogether(workers):
+                _deploy_together(workers, stacks)
             case DeployElsewhere(update):
                 for name in sorted({*update.service.nodes} & {*services.ready_nodes().values()} - {update.node_name}):
                     with _lenient_in_rollback():
@@ -174,6 +181,18 @@ def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) ->
                 _forget_records(stacks)
             case _:
                 assert_never(step)
+
+
+def _usages(due: list[Update]) -> list[Usage | None]:
+    with ThreadPoolExecutor(WORKERS_AT_ONCE) as pool:
+        return list(pool.map(lambda update: memory.usage_of(update.existing)[1] if update.existing else None, due))
+
+
+def _deploy_together(workers: list[Update], stacks: list[Stack]) -> None:
+    """Raises a failure only after the updates under way have ended, so that the rollback meets none of them."""
+    progress.step(f"{workers[0].service.stack}: updating {', '.join(update.service.name for update in workers)} together")
+    with ThreadPoolExecutor(WORKERS_AT_ONCE) as pool:
+        list(pool.map(lambda update: _deploy(update, stacks), workers))
 
 
 def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:

@@ -26,6 +26,11 @@ class DeployElsewhere:
 
 
 @dataclass(frozen=True)
+class DeployTogether:
+    updates: list[Update]
+
+
+@dataclass(frozen=True)
 class Provide:
     """Creates the service's folders."""
 
@@ -55,7 +60,7 @@ class Chore(Enum):
     FORGET_RECORDS = auto()
 
 
-Step = Deploy | DeployElsewhere | Provide | Switch | Verify | Chore
+Step = Deploy | DeployElsewhere | DeployTogether | Provide | Switch | Verify | Chore
 
 
 def must_be_ready(stack: Stack, service: Service, here: str, is_rollback: bool) -> bool:

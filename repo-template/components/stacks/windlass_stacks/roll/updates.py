@@ -1,6 +1,7 @@
 """Brings one service to its definition."""
 
 import socket
+import threading
 import time
 from dataclasses import replace
 
@@ -23,6 +24,8 @@ from .update_plan import Method, Update
 
 # PostgreSQL sends nothing first, but answers this with one byte.
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
+# The guards rewrite records that concurrent updates share.
+_guarding = threading.Lock()
 
 
 def plan(service: Service, node_name: str = "") -> Update:
@@ -106,12 +109,13 @@ def strays(stacks: list[Stack]) -> list[Json]:
 def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
     service = update.service
     require_unpaused(service.stack)
-    update = keep_guard.before_start(update)
-    database_guard.before_start(update, stacks)
-    move_guard.before_start(update)
-    for stray in strays(stacks):
-        if volume_plan.are_rivals(stray["Spec"], update.wanted):
-            services.remove(stray)
+    with _guarding:
+        update = keep_guard.before_start(update)
+        database_guard.before_start(update, stacks)
+        move_guard.before_start(update)
+        for stray in strays(stacks):
+            if volume_plan.are_rivals(stray["Spec"], update.wanted):
+                services.remove(stray)
     method = update_plan.method(service, node().name)
     if method is Method.RUN_ONCE:
         return jobs.run_once(service, update.wanted)

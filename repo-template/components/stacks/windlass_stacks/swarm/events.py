@@ -17,7 +17,7 @@ RECONNECT = 1
 
 
 def wait(seconds: float) -> bool:
-    """Whether a container may have changed since the last call. For one thread of a process."""
+    """Whether a container may have changed since the last call. Of several threads, only those that wait learn of it."""
     changed = _subscription()
     if not changed.wait(seconds):
         return False

@@ -40,7 +40,7 @@ def await_end(name: str) -> Json:
         if task.get("DesiredState") == "shutdown" and task.get("NodeID") not in services.ready_nodes():
             return task | {"Status": {"State": "orphaned", "Err": "its node went down"}}
         progress.heartbeat()
-        time.sleep(services.POLL)
+        time.sleep(services.poll_interval(began))
 
 
 def _await_job(service: Service, name: str) -> Json:

@@ -20,9 +20,13 @@ from ..status import crashes, logs
 from . import events, records, verdicts
 from .patience import Patience
 from .spec import MILLISECOND, NODE, SECOND, container_of
+from .symptoms import Symptoms
 from .verdicts import Progress, Verdict
 
-POLL = 0.2
+
+def poll_interval(began: float) -> float:
+    """Seconds until tasks are read again. Most waits end soon, and a long one should cost little."""
+    return 0.1 if time.monotonic() - began < 5 else 0.2
 
 
 def pair(name: str) -> list[Json]:
@@ -66,14 +70,15 @@ def stop(existing: Json) -> None:
     """Scales it to zero, and waits until its containers have ended, on whichever node."""
     if "Replicated" not in existing["Spec"]["Mode"]:
         return
-    deadline = time.monotonic() + update_plan.grace_period(existing["Spec"]) + 30
+    began = time.monotonic()
+    deadline = began + update_plan.grace_period(existing["Spec"]) + 30
     _update(existing, existing["Spec"] | {"Mode": {"Replicated": {"Replicas": 0}}}, "")
     ready = ready_nodes()
     while time.monotonic() < deadline:
         found = docker.find("tasks", service=existing["ID"])
         if not any(verdicts.has_started(task) and task.get("NodeID") in ready for task in found):
             return
-        time.sleep(POLL)
+        time.sleep(poll_interval(began))
 
 
 def _update(existing: Json, spec: Json, login: str) -> None:
@@ -179,6 +184,8 @@ def await_tasks(service: Service, existing: Json, is_new: bool, watch: Watch) ->
     count = wanted(service, existing)
     seconds = start_time(service, existing) * max(count, 1)
     patience = Patience(service, seconds)
+    symptoms = Symptoms(service)
+    began = time.monotonic()
     stable_ids: list[str] = []
     stable_since = 0.0
     ended: dict[str, Json] = {}
@@ -214,5 +221,6 @@ def await_tasks(service: Service, existing: Json, is_new: bool, watch: Watch) ->
                 task = next(reversed([*current, *ended.values()]), None)
                 raise failure(service, task, verdicts.describe(task) if task else f"has not started after {seconds:.0f} s")
             case Verdict.UNDECIDED:
+                symptoms.show(current, problem)
                 progress.heartbeat()
-                events.wait(POLL)
+                events.wait(poll_interval(began))

@@ -21,6 +21,8 @@ SETTLE = 3
 CRASHES = 2
 # Seconds. A younger successor of a crashed container is probably about to crash too, and has not logged why yet.
 RECOVERED = 30
+# Docker keeps so many bytes of a health check's output.
+CHECK_OUTPUT = 4096
 # What PostgreSQL, MariaDB and MySQL log while a recovery advances, and what PostgreSQL logs whether or not it does.
 ADVANCING = re.compile(r", elapsed time: [\d.]+ s, current |InnoDB.*(To recover|Read redo log up to|Doing recovery|To roll back)")
 RECOVERING = re.compile(r"the database system is (starting up|not yet accepting connections)")
@@ -79,6 +81,27 @@ def of_update(progress: Progress) -> Verdict:
     if progress.crashes >= CRASHES and not progress.is_new:
         return Verdict.TASKS_FAILED
     return Verdict.UNDECIDED
+
+
+def suspect(tasks: list[Json], probe_fails: bool) -> Json | None:
+    """The task that best explains why an update is undecided. One that has ended tells more than its successor."""
+    if probe_fails:
+        return next(filter(is_up, reversed(tasks)), None)
+    starting = [task for task in tasks if task["Status"]["State"] == "starting"]
+    return next(reversed([*starting, *filter(has_ended, tasks)]), None)
+
+
+def describe_check(state: Json) -> str:
+    """How the last `healthcheck` in a container's state failed; empty if it did not."""
+    results = (state.get("Health") or {}).get("Log")
+    if not results or not results[-1]["ExitCode"]:
+        return ""
+    output = results[-1]["Output"]
+    lines = output.strip().splitlines()
+    if len(output.encode()) >= CHECK_OUTPUT:
+        # The cut may be within a secret, which could then not be masked.
+        lines = lines[:-1]
+    return "fails its health check" + (f" ({lines[-1]})" if lines else "")
 
 
 def is_accepted(status: int, accepted: list[int | str]) -> bool:
