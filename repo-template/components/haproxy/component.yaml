@@ -139,6 +139,9 @@ files:
     template: haproxy.cfg.tera
     mode: "0640"
     owner: root:haproxy
+  - path: /etc/haproxy/rest.lua
+    when: definitions.stacks | default(value={}) | length > 0 and [r for r in routes if r.health?.path == "/"] | length > 0
+    source: rest.lua
   - path: /etc/haproxy/hosts.map
     template: hosts.map.tera
   - path: /etc/haproxy/secure-hosts.map
