@@ -52,6 +52,7 @@ members:
   join: sh member.sh join
   forget: sh member.sh forget
   parallel: true
+  parallel_bootstrap: true
 
 apply:
   - when: /etc/windlass/rabbitmq/password
