@@ -206,15 +206,20 @@ impl<'a> DeferredStep<'a> {
         }
     }
 
-    /// Excuses a gate that fails before the first run. A component's own gates cannot pass before
-    /// it was applied, nor can those of its new sites, so they always count for that step.
+    /// Excuses a gate that fails before the first run.
     pub fn excuse(&mut self, label: &str) {
+        if self.may_excuse(label) {
+            self.excused.insert(key(label));
+        }
+    }
+
+    /// A component's own gates cannot pass before it was applied, nor can those of its new sites,
+    /// so they always count for that step.
+    pub fn may_excuse(&self, label: &str) -> bool {
         let is_own = |gate: &Gate| gate.label == label && gate.component == self.job.component;
         let counts =
             self.awaited.contains(&key(label)) || self.gates.iter().any(|(_, gate)| is_own(gate));
-        if self.mark == DueMark::Once || !counts {
-            self.excused.insert(key(label));
-        }
+        self.mark == DueMark::Once || !counts
     }
 
     /// The gates that count.

@@ -56,7 +56,9 @@ pub(super) async fn run_deferred<N: NodeWriter, P: Prober>(
     if step.restore(&mark) {
         return Ok(Ran::Earlier);
     }
-    for (_, gate) in failing(probes, step.gates()).await {
+    let mut excusable = step.gates();
+    excusable.retain(|(_, gate)| step.may_excuse(&gate.label));
+    for (_, gate) in failing(probes, excusable).await {
         step.excuse(&gate.label);
     }
     probes.nodes.carry_out(&job, &[]).await?;
@@ -79,7 +81,7 @@ pub(super) async fn judge_deferred<N: NodeWriter, P: Prober>(
     loop {
         let next_probe = Instant::now() + PROBE_INTERVAL;
         let failed = failing(probes, gates.clone()).await;
-        if failed.is_empty() && passed_before {
+        if failed.is_empty() && (passed_before || gates.is_empty()) {
             probes.nodes.carry_out(&step.conclusion(true), &[]).await?;
             return Ok(());
         }
