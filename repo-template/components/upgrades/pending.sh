@@ -1,6 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # part of windlass-upgrade
 # Which updates are pending, and whether the node needs a reboot.
 
+reboot_stamp=/run/windlass-upgrade-reboot-since
+
 # What apt-get would install with these arguments, as lines of "PACKAGE VERSION [security]".
 planned() {
     apt-get --simulate "$@" | awk '$1 == "Inst" {
@@ -51,6 +53,7 @@ report_reboot() {
     local reason
     reason=$(reboot_reason)
     [ -n "$reason" ] || { echo 0 && return; }
+    [ -e "$reboot_stamp" ] || touch "$reboot_stamp"
     echo "1: for $reason"
     return 1
 }
@@ -66,6 +69,8 @@ report_overdue() {
     local packages stamp=$state/security-since
     packages=$(security_updates)
     ! is_overdue "$stamp" "$packages" || die "security updates have been pending since $(date -r "$stamp" +%F)"
-    stamp=/run/windlass-upgrade-reboot-since
+    # Every health check runs report_reboot too, and reading all processes' maps once is enough.
+    stamp=$reboot_stamp
+    [ -e "$stamp" ] || return 0
     ! is_overdue "$stamp" "$(reboot_reason)" || die "a reboot has been pending since $(date -r "$stamp" +%F)"
 }
