@@ -20,13 +20,15 @@ use super::deploy_handler::DeployHandler;
 use super::rolled_commit::RolledCommit;
 use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::deploy::report::short;
-use crate::members::{Keeper, Listener, Memory, Round, Wanted};
+use crate::members::{Calm, Keeper, Listener, Memory, Round, Wanted};
 use crate::periodic::PeriodicTask;
 use crate::roll::Probes;
 use crate::roll::cluster_survey::SurveyCacheExt as _;
 
 /// Without clustered services, only another commit gives the task work.
 const IDLE_PAUSE: Duration = Duration::from_secs(60);
+/// Less than two pauses, so that a late health check is replaced by a look.
+const HEALTH_LASTS: Duration = Duration::from_secs(45);
 const LOCK_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct Lookout {
@@ -40,8 +42,9 @@ pub(super) struct Lookout {
     memory: Memory,
     /// A step has succeeded since there was last nothing to do.
     has_stepped: bool,
-    /// When the last look ended, if it found everything healthy.
+    /// When the last look or its substitute ended, if it found everything healthy.
     calm_at: Option<Timestamp>,
+    calm: Option<Calm>,
     /// The sentences that were logged last.
     told: BTreeMap<ComponentName, String>,
 }
@@ -61,6 +64,7 @@ impl Lookout {
             memory: Memory::beside_health_monitor(querying),
             has_stepped: false,
             calm_at: None,
+            calm: None,
             told: BTreeMap::new(),
         }
     }
@@ -131,7 +135,7 @@ impl Lookout {
     }
 
     /// A health check queries the members too, so one that found them healthy replaces a look.
-    /// Never two in a row: only a look writes the records.
+    /// Never two in a row: the records may have to be written.
     fn pause_after_health_check(&mut self, now: Timestamp) -> Option<Duration> {
         let (calm_at, reconciler) = (self.calm_at.take()?, &self.deployer.reconciler);
         let surveys = reconciler.roller.live.surveys();
@@ -140,6 +144,19 @@ impl Lookout {
         let counts = (calm_at..now).contains(&checked) && are_healthy(standings);
         let left = Duration::try_from(LONGEST_INTERVAL - now.duration_since(checked)).ok()?;
         (counts && !self.is_rolling()).then_some(left)
+    }
+
+    /// `None` unless the last look and a recent health check both found the members healthy.
+    async fn fingerprint(&mut self, now: Timestamp) -> Option<String> {
+        let reconciler = &self.deployer.reconciler;
+        let surveys = reconciler.roller.live.surveys();
+        let health = surveys.with_details(&reconciler.cluster).1.health?;
+        let age = Duration::try_from(now.duration_since(health.facts.now.timestamp())).ok()?;
+        let is_healthy = age < HEALTH_LASTS && are_healthy(&health.facts.standings);
+        if self.calm.is_none() || !is_healthy || self.is_rolling() {
+            return None;
+        }
+        Calm::fingerprint(self.nodes.as_ref()?, &health.facts.observed).await
     }
 
     fn is_rolling(&self) -> bool {
@@ -186,6 +203,13 @@ impl PeriodicTask for Lookout {
         if let Some(pause) = self.pause_after_health_check(now) {
             return Ok(pause);
         }
+        let fingerprint = self.fingerprint(now).await;
+        self.calm
+            .take_if(|calm| !calm.lasts(fingerprint.as_deref()));
+        if self.calm.is_some() {
+            self.calm_at = Some(Timestamp::now());
+            return Ok(LONGEST_INTERVAL.unsigned_abs());
+        }
         self.follow_rolled_commit();
         let was_rolling = self.is_rolling();
         let Some(round) = self.look().await? else {
@@ -208,12 +232,14 @@ impl PeriodicTask for Lookout {
         let is_calm =
             round.pause == LONGEST_INTERVAL.unsigned_abs() && are_healthy(&round.standings);
         self.calm_at = is_calm.then(Timestamp::now);
+        self.calm = is_calm.then(|| Calm::new(fingerprint));
         Ok(round.pause)
     }
 
     async fn woken(&mut self) {
         _ = self.rolled.changed().await;
         self.calm_at = None;
+        self.calm = None;
     }
 }
 
