@@ -35,7 +35,7 @@ test)
     ;;
 demo) groups="build libraries check lab outside authority" ;;
 lab) groups="build lab" ;;
-bench) groups="build check secrets lab outside authority broker mariadb python" ;;
+bench) groups="build check secrets lab outside authority broker mariadb python load" ;;
 image) groups="$everything image" ;;
 dist) groups="build dist" ;;
 package) groups="build lab dist package" ;;
@@ -79,6 +79,7 @@ group page "to look at the page of a preview" chromium-headless-shell
 group monitoring "to check metrics, alert rules and dashboards" prometheus
 group scripts "to check the scripts" shellcheck python3-venv python3-yaml rsync
 group python "to install from PyPI" python3-venv
+group load "to load the edge with requests" wrk
 group dist "to build and sign the release files" mmdebstrap debian-archive-keyring bubblewrap apt-utils gpg gpg-agent xz-utils
 group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose

@@ -1653,6 +1653,7 @@ suites:
       - packaging/install.sh
       - tests/lab/busy-apt.sh
       - tests/lab/delay.py
+      - tests/src/lab/slow_link.rs
       - tests/tests/onboarding
       - worker/operations/src/init/
       - worker/operations/src/remote_worker/

@@ -2,7 +2,7 @@
 # The least that a careful person's script does: files rendered beforehand, one archive over one SSH connection a
 # node, HAProxy's own check, a rename, a reload, and requests until the new version answers. No journal, no going
 # back, no drift, no gates: what Windlass does on top of this is measured against it.
-#   floor.sh change | nothing | diff
+#   floor.sh change | distant | nothing | diff
 set -euo pipefail
 cd "$BENCH_WORK"
 
@@ -52,7 +52,7 @@ everywhere() {
 }
 
 case $1 in
-change) for node in "${nodes[@]}"; do change "$node"; done ;;
+change | distant) for node in "${nodes[@]}"; do change "$node"; done ;;
 nothing) everywhere nothing ;;
 diff) everywhere diff_of ;;
 esac

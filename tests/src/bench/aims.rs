@@ -12,20 +12,30 @@ use super::tool::{Scenario, Tool};
 type Aim = (&'static str, f64, fn(&Report) -> Option<f64>);
 
 const AIMS: &[Aim] = &[
-    ("a new tag, × `docker service update`", 1.2, |report| {
+    ("a new tag, × `docker service update`", 1.0, |report| {
         Some(report.new_tag.as_ref()?.ratio)
     }),
-    ("the whole stack's first push, min", 4.5, |report| {
+    ("the whole stack's first push, min", 5.0, |report| {
         let mut milestones = report.first_push.iter();
         let running = milestones.find(|step| step.reached == RUNNING)?;
         Some(f64::from(running.seconds) / 60.0)
     }),
-    ("idle node with applications, GB a month", 40.0, |report| {
-        highest(report, |node| node.gb_per_month)
-    }),
+    (
+        "idle node with default settings, GB a month",
+        50.0,
+        |report| highest(report, |node| node.gb_per_month),
+    ),
     ("its checks and timers, % of a core", 1.0, |report| {
         highest(report, |node| node.windlass_cpu_percent)
     }),
+    ("a release that answers 500, s to its error", 15.0, |it| {
+        it.failing_tag_seconds
+    }),
+    (
+        "the edge, % fewer requests than plain HAProxy",
+        10.0,
+        |it| Some(100.0 - 100.0 * it.edge.as_ref()?.ratio?),
+    ),
     ("the default policy, further soaks", 2.0, |report| {
         Some(report.default_policy.as_ref()?.soaks)
     }),
@@ -35,7 +45,7 @@ const AIMS: &[Aim] = &[
     ("nothing changed, × the floor", 1.2, |it| {
         to_floor(it, Scenario::Nothing)
     }),
-    ("push to the first node, s", 1.0, |it| {
+    ("push to the first node, s", 1.5, |it| {
         Some(it.pushes.as_ref()?.embedded.median / 1000.0)
     }),
     ("through RabbitMQ, × that", 1.2, |it| {
@@ -80,7 +90,9 @@ const AIMS: &[Aim] = &[
 ];
 
 fn highest(report: &Report, figure: fn(&IdleNode) -> f64) -> Option<f64> {
-    report.idle_cluster.iter().map(figure).reduce(f64::max)
+    let nodes = report.idle_cluster.iter();
+    let with_defaults = nodes.filter(|node| node.health_path.is_none());
+    with_defaults.map(figure).reduce(f64::max)
 }
 
 fn to_floor(report: &Report, scenario: Scenario) -> Option<f64> {

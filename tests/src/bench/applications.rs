@@ -13,16 +13,14 @@ use crate::applications::{Platform, VPSS};
 const MACHINES: [&str; 4] = ["vps1", "vps2", "vps3", "homelab"];
 /// As in the example `stack`.
 const STATIC_FILE: &str = "/wp-includes/images/blank.gif";
-const HOME_PAGE_WINDOW: Duration = Duration::from_secs(120);
 const INSTALL: &str = "weblog_title=Lab&user_name=owner&admin_password=correct-horse\
     &admin_password2=correct-horse&pw_weak=1&admin_email=owner@example.org";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct IdleNode {
     pub node: String,
-    /// The path of the blog's health check.
-    #[serde(default)]
-    pub health_path: String,
+    /// The path of the blog's health check; `None` with the default settings.
+    pub health_path: Option<String>,
     /// In and out.
     pub gb_per_month: f64,
     /// Of one core.
@@ -46,6 +44,8 @@ pub fn applications(with_blog: bool) -> Result<Platform> {
         "min_healthy_time: 1s",
         "min_healthy_time: 0s",
     )?;
+    // The tests' short deadline would show a failing release sooner than an owner sees it.
+    cluster.replace("cluster.yaml", "{ deadline: 25s }", "{}")?;
     platform.write_stack("shop", &compose("shop")?, "{ path: /health }")?;
     if with_blog {
         let health = format!("{{ path: {STATIC_FILE} }}");
@@ -87,17 +87,24 @@ fn install_blog(platform: &Platform) -> Result<()> {
     Ok(())
 }
 
-/// Measures twice: the edges check a static file of the blog, and then, as by default, its home page.
-pub fn idle_cluster(platform: &Platform, window: Duration, rows: &mut Vec<IdleNode>) -> Result<()> {
-    rows.extend(measure(platform, window, STATIC_FILE)?);
-    let cluster = &platform.cluster;
-    cluster.replace("sites/blog.yaml", STATIC_FILE, "/")?;
-    platform.rolled_out("Check the blog's home page")?;
-    rows.extend(measure(platform, window.min(HOME_PAGE_WINDOW), "/")?);
-    Ok(())
+/// Measures while the blog's health check asks for a static file.
+pub fn idle_static(platform: &Platform, window: Duration) -> Result<Vec<IdleNode>> {
+    measure(platform, window, Some(STATIC_FILE))
 }
 
-fn measure(platform: &Platform, window: Duration, health_path: &str) -> Result<Vec<IdleNode>> {
+/// Removes the blog's `health`, and measures with the default settings.
+pub fn idle_cluster(platform: &Platform, window: Duration) -> Result<Vec<IdleNode>> {
+    let health = format!("health: {{ path: {STATIC_FILE} }}\n");
+    platform.cluster.replace("sites/blog.yaml", &health, "")?;
+    platform.rolled_out("Use the default health check")?;
+    measure(platform, window, None)
+}
+
+fn measure(
+    platform: &Platform,
+    window: Duration,
+    health_path: Option<&str>,
+) -> Result<Vec<IdleNode>> {
     let output = Command::new(recipes().join("idle-node.py"))
         .arg(platform.lab.number().to_string())
         .arg(window.as_secs().to_string())
@@ -112,7 +119,7 @@ fn measure(platform: &Platform, window: Duration, health_path: &str) -> Result<V
     }
     let mut nodes: Vec<IdleNode> = serde_json::from_slice(&output.stdout)?;
     for node in &mut nodes {
-        health_path.clone_into(&mut node.health_path);
+        node.health_path = health_path.map(str::to_owned);
     }
     Ok(nodes)
 }

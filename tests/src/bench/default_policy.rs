@@ -41,7 +41,7 @@ pub fn default_policy(
         for round in 0..rounds {
             work.set_version(&format!("{name}{round}"))?;
             let log = logs.join(format!("policy-{name}-{round}.log"));
-            times.push(run(lab, work, Tool::Windlass, Scenario::Change, &log)?);
+            times.push(run(lab, work, Tool::Windlass, Scenario::Change, &log)?.millis);
         }
         Spread::of(&times).context("no rounds")
     };

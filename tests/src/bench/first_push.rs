@@ -20,15 +20,16 @@ pub struct Milestone {
     pub reached: String,
 }
 
-/// The folder `first-push` in `logs` shows where the time went.
-pub fn first_push(logs: &Path) -> Result<Vec<Milestone>> {
+/// The folder `first-push` in `logs` shows where the time went. A later failure keeps the
+/// milestones that were reached.
+pub fn first_push(logs: &Path, milestones: &mut Vec<Milestone>) -> Result<()> {
     let script = fs::read_to_string(recipes().join("first-push.sh"))?;
     let stack = WholeStack::boot()?;
     let said = Said::of(stack.desk(&script).arg(logs.canonicalize()?))?;
-    let milestones: Vec<Milestone> = said.out.lines().filter_map(milestone).collect();
+    milestones.extend(said.out.lines().filter_map(milestone));
     let has_result = milestones.iter().any(|step| step.reached == RUNNING);
     ensure!(said.code == Some(0) && has_result, "{said}");
-    Ok(milestones)
+    Ok(())
 }
 
 /// A line of `progress` in `lab/stack/deploy.sh`.

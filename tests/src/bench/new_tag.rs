@@ -1,14 +1,19 @@
 //! How long a new image tag takes on three nodes: from `git push` to the worker's report, beside a
 //! bare `docker service update` of the same image with a health check. Neither soaks.
+//! Also how soon the owner learns why a tag is broken.
 
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::Stdio;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use serde::Serialize;
 
 use super::numbers::{Spread, millis, shown};
-use super::tool::roll_steps;
+use super::tool::print_roll_steps;
 use crate::applications::{Platform, VPSS};
+use crate::lab::wait_until;
 
 const CREATE: &str = "docker service create --quiet --name bare --with-registry-auth --mode global \
     --network bare --endpoint-mode dnsrr --publish mode=host,published=9100,target=8000 \
@@ -27,7 +32,7 @@ pub fn new_tag(platform: &Platform, rounds: usize) -> Result<NewTag> {
     let password = platform
         .home()
         .sh("sed -n 's/^ci://p' /etc/windlass/registry/server/accounts")?;
-    std::fs::write(manager.root().join("root/password"), password)?;
+    fs::write(manager.root().join("root/password"), password)?;
     manager.sh(&format!(
         "set -e; docker login --username ci --password-stdin {registry} </root/password
          docker network create --driver overlay bare; {CREATE} {registry}/shop:1"
@@ -63,8 +68,7 @@ pub fn new_tag(platform: &Platform, rounds: usize) -> Result<NewTag> {
         ours.push(our_time);
         bare.push(bare_time);
     }
-    let steps = roll_steps(&platform.cluster.dir().join("state/windlass.db"))?;
-    eprintln!("bench: seconds for each step of the last tag:\n{steps}");
+    print_roll_steps(&platform.cluster.dir().join("state/windlass.db"));
     manager.sh("docker service rm bare")?;
     let (windlass, docker) = Spread::of(&ours)
         .zip(Spread::of(&bare))
@@ -74,4 +78,36 @@ pub fn new_tag(platform: &Platform, rounds: usize) -> Result<NewTag> {
         windlass,
         docker,
     })
+}
+
+/// The seconds from the push of a release that answers 500 until `status --wait`, which the Git hook
+/// runs, shows that error. The roll may still be running afterwards.
+pub fn failing_tag(platform: &Platform, log: &Path) -> Result<f64> {
+    platform.push_shop(&["error"])?;
+    let commit = platform.retag("error")?;
+    let cluster = &platform.cluster;
+    let output = File::create(log)?;
+    let printed = || fs::read_to_string(log).unwrap_or_default();
+    let is_shown = || printed().contains("answers /health with 500");
+    let began = Instant::now();
+    cluster.push()?;
+    let mut follower = cluster
+        .windlass(&["status", "--wait", &commit])
+        .env("WINDLASS_CONFIG", cluster.dir().join("worker.yaml"))
+        .stdin(Stdio::null())
+        .stdout(output.try_clone()?)
+        .stderr(output)
+        .spawn()?;
+    let waited = wait_until(platform.patience, || {
+        is_shown() || !matches!(follower.try_wait(), Ok(None))
+    });
+    let seconds = began.elapsed().as_secs_f64();
+    _ = follower.kill();
+    follower.wait()?;
+    ensure!(
+        waited.is_ok() && is_shown(),
+        "the error was not shown:\n{}",
+        printed()
+    );
+    Ok(seconds)
 }

@@ -46,6 +46,22 @@ fn prepare_node(node: &Node, work: &Workspace, tool: Tool) -> Result<()> {
     .map(drop)
 }
 
+/// The next process id of each node, which this call uses up. Each node counts its own.
+pub(super) fn next_process_ids(lab: &Lab) -> Result<Vec<u32>> {
+    let nodes = lab.nodes().iter();
+    nodes
+        .map(|node| Ok(node.sh("echo $$")?.trim().parse()?))
+        .collect()
+}
+
+/// The processes and threads that began between two readings; `None` if a counter has wrapped.
+pub(super) fn started_between(before: &[u32], after: &[u32]) -> Option<u32> {
+    let pairs = before.iter().zip(after);
+    pairs
+        .map(|(before, after)| after.checked_sub(before + 1))
+        .sum()
+}
+
 /// Checks that every node holds exactly the current version's files and serves it: only then was
 /// the whole work timed.
 pub(super) fn verify(lab: &Lab, work: &Workspace, tool: Tool) -> Result<()> {
@@ -65,4 +81,15 @@ pub(super) fn verify(lab: &Lab, work: &Workspace, tool: Tool) -> Result<()> {
         .with_context(|| format!("{} does not serve {version}", node.name()))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_readings_themselves_are_not_counted() {
+        assert_eq!(started_between(&[100, 200], &[101, 221]), Some(20));
+        assert_eq!(started_between(&[100, 32_000], &[150, 400]), None);
+    }
 }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::applications::IdleNode;
 use super::checks::{self, CheckTime};
 use super::default_policy::DefaultPolicy;
+use super::edge::EdgeLoad;
 use super::first_push::Milestone;
 use super::hooks::Hooks;
 use super::idle::Idle;
@@ -16,7 +17,7 @@ use super::new_tag::NewTag;
 use super::numbers::{Spread, shown};
 use super::previews::Previews;
 use super::pushes::Pushes;
-use super::rounds::Measured;
+use super::rounds::{Measured, ROUND_TRIP};
 use super::scale::Scale;
 use super::tool::{Scenario, Tool};
 use super::views::{self, Views};
@@ -32,6 +33,9 @@ pub struct Report {
     pub hooks: Option<Hooks>,
     pub pushes: Option<Pushes>,
     pub new_tag: Option<NewTag>,
+    /// From the push of a release that answers 500 until its error is shown.
+    pub failing_tag_seconds: Option<f64>,
+    pub edge: Option<EdgeLoad>,
     pub default_policy: Option<DefaultPolicy>,
     pub idle_cluster: Vec<IdleNode>,
     pub first_push: Vec<Milestone>,
@@ -56,9 +60,10 @@ impl Report {
 pub fn markdown(report: &Report) -> String {
     let mut text = String::new();
     machine(&mut text, &report.machine);
-    for scenario in Scenario::ALL {
+    for scenario in Scenario::NEARBY {
         nodes(&mut text, scenario, &report.nodes);
     }
+    distant(&mut text, &report.nodes);
     core(&mut text, &report.core);
     checks::table(&mut text, &report.checks);
     imports::table(&mut text, &report.imports);
@@ -110,7 +115,30 @@ pub fn markdown(report: &Report) -> String {
     text
 }
 
+fn distant(text: &mut String, measured: &[Measured]) {
+    nodes(text, Scenario::Distant, measured);
+    for row in measured {
+        if let Some(round_trips) = row.round_trips {
+            _ = writeln!(
+                text,
+                "{}: {round_trips:.0} round trips a turn, derived as the added time ÷ {} ms ÷ the nodes.\n",
+                row.tool.title(),
+                ROUND_TRIP.as_millis()
+            );
+        }
+    }
+}
+
 fn clusters(text: &mut String, report: &Report) {
+    if let Some(seconds) = report.failing_tag_seconds {
+        _ = writeln!(
+            text,
+            "A release that answers 500: its error is shown {seconds:.1} s after the push.\n"
+        );
+    }
+    if let Some(measured) = &report.edge {
+        _ = writeln!(text, "**Requests through the edge**\n\n{}", measured.table);
+    }
     if let Some(measured) = &report.default_policy {
         _ = writeln!(
             text,
@@ -122,9 +150,9 @@ fn clusters(text: &mut String, report: &Report) {
     for idle in &report.idle_cluster {
         _ = writeln!(
             text,
-            "Idle {}, with the blog checked at `{}`: {:.0} GB a month; {:.1} % of a core, of which {:.1} % are Windlass' checks and timers.\n",
+            "Idle {}, with the blog checked at {}: {:.0} GB a month; {:.1} % of a core, of which {:.1} % are Windlass' checks and timers.\n",
             idle.node,
-            idle.health_path,
+            idle.health_path.as_deref().unwrap_or("the default path"),
             idle.gb_per_month,
             idle.total_cpu_percent,
             idle.windlass_cpu_percent
@@ -172,17 +200,18 @@ fn nodes(text: &mut String, scenario: Scenario, measured: &[Measured]) {
         Scenario::Change => "All files change, one node at a time",
         Scenario::Nothing => "Nothing changed",
         Scenario::Diff => "Diff only, all files would change",
+        Scenario::Distant => "All files change, over delayed links",
     };
     _ = writeln!(
         text,
-        "**{title}**\n\n| tool | median | min – max | runs | × floor | × Windlass |\n|---|--:|--:|--:|--:|--:|"
+        "**{title}**\n\n| tool | median | min – max | runs | × floor | × Windlass | processes and threads on the nodes |\n|---|--:|--:|--:|--:|--:|--:|"
     );
     for row in rows {
         let name = row.tool.title();
         let Some(time) = &row.time else {
             _ = writeln!(
                 text,
-                "| {name} | failed | {} | 0 | | |",
+                "| {name} | failed | {} | 0 | | | |",
                 row.why.as_deref().unwrap_or_default()
             );
             continue;
@@ -194,13 +223,14 @@ fn nodes(text: &mut String, scenario: Scenario, measured: &[Measured]) {
         };
         _ = writeln!(
             text,
-            "| {name} | {} | {} – {} | {}{failed} | {} | {} |",
+            "| {name} | {} | {} – {} | {}{failed} | {} | {} | {} |",
             shown(time.median),
             shown(time.min),
             shown(time.max),
             time.runs,
             times(row.ratio),
-            times(windlass.map(|windlass| time.median / windlass))
+            times(windlass.map(|windlass| time.median / windlass)),
+            times(row.processes)
         );
     }
     text.push('\n');

@@ -2,19 +2,21 @@
 //! The order rotates, so that no tool always comes first.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use serde::Serialize;
 
 use super::nodes;
 use super::numbers::{Spread, millis, shown};
-use super::tool::{Scenario, Tool};
+use super::tool::{Scenario, Tool, print_roll_steps};
 use super::workspace::Workspace;
-use crate::lab::Lab;
+use crate::lab::{Lab, SlowLink};
+
+pub(super) const ROUND_TRIP: Duration = Duration::from_millis(50);
 
 /// One tool in one scenario.
 #[derive(Debug, Clone, Serialize)]
@@ -25,6 +27,11 @@ pub struct Measured {
     pub time: Option<Spread>,
     /// To the floor's median.
     pub ratio: Option<f64>,
+    /// The median of the processes and threads that began on all nodes during a run.
+    pub processes: Option<f64>,
+    /// Derived, not counted: the time that the delay adds, in round trips for each node. It
+    /// includes a node's share of the steps that all nodes take at once.
+    pub round_trips: Option<f64>,
     pub failed: usize,
     /// Why the last failed run failed.
     pub why: Option<String>,
@@ -33,67 +40,101 @@ pub struct Measured {
 #[derive(Default)]
 struct Runs {
     times: Vec<f64>,
+    processes: Vec<f64>,
     failed: usize,
     why: Option<String>,
 }
 
-/// Runs the rounds. A tool that fails is reported in the result and does not end the others'
-/// rounds.
-pub fn compare(
-    lab: &Lab,
-    work: &mut Workspace,
-    tools: &[Tool],
-    rounds: usize,
-    slow_rounds: usize,
-    logs: &Path,
-) -> Result<Vec<Measured>> {
-    fs::create_dir_all(logs)?;
-    work.set_version("prepared")?;
-    nodes::prepare(lab, work, tools)?;
-    let mut runs: BTreeMap<(Scenario, Tool), Runs> = BTreeMap::new();
-    if tools.contains(&Tool::Windlass) {
-        first_roll(lab, work, logs)?;
+pub(super) struct Sample {
+    pub(super) millis: f64,
+    processes: Option<u32>,
+}
+
+/// A tool that fails is reported in the result and does not end the others' rounds.
+pub struct ToolRounds<'a> {
+    pub lab: &'a Lab,
+    pub tools: &'a [Tool],
+    pub rounds: usize,
+    /// In how many of the rounds pyinfra and Ansible take part.
+    pub slow_rounds: usize,
+    pub logs: &'a Path,
+}
+
+impl ToolRounds<'_> {
+    /// Prepares the nodes, and measures without a delay.
+    pub fn nearby(&self, work: &mut Workspace) -> Result<Vec<Measured>> {
+        work.set_version("prepared")?;
+        nodes::prepare(self.lab, work, self.tools)?;
+        if self.tools.contains(&Tool::Windlass) {
+            first_roll(self.lab, work, self.logs)?;
+        }
+        self.measure(work, self.tools, &Scenario::NEARBY)
     }
-    for round in 0..rounds {
-        let mut order = tools.to_vec();
-        order.retain(|tool| round < slow_rounds || matches!(tool, Tool::Floor | Tool::Windlass));
-        let first = round % order.len().max(1);
-        order.rotate_left(first);
-        for scenario in Scenario::ALL {
-            match scenario {
-                Scenario::Change => work.set_version(&format!("v{round}"))?,
-                Scenario::Nothing => {}
-                Scenario::Diff => work.set_version(&format!("v{round}-next"))?,
-            }
-            for tool in &order {
-                let log = logs.join(format!("{}-{}-{round}.log", tool.word(), scenario.word()));
-                let entry = runs.entry((scenario, *tool)).or_default();
-                match run(lab, work, *tool, scenario, &log) {
-                    Ok(time) => {
-                        eprintln!(
-                            "bench: round {}: {}, {}: {}",
-                            round + 1,
-                            tool.title(),
-                            scenario.word(),
-                            shown(time)
-                        );
-                        entry.times.push(time);
-                    }
-                    Err(error) => {
-                        eprintln!(
-                            "bench: round {}: {}, {}: FAILED: {error:#}",
-                            round + 1,
-                            tool.title(),
-                            scenario.word()
-                        );
-                        entry.failed += 1;
-                        entry.why = Some(format!("{error:#}"));
+
+    /// Changes all files over delayed links, without Ansible. The nodes are unreachable afterwards.
+    pub fn distant(&self, work: &mut Workspace, nearby: &[Measured]) -> Result<Vec<Measured>> {
+        let mut links = Vec::new();
+        for node in self.lab.nodes() {
+            links.push(SlowLink::start(node, ROUND_TRIP / 2)?);
+        }
+        let mut tools = self.tools.to_vec();
+        tools.retain(|tool| matches!(tool, Tool::Floor | Tool::Windlass | Tool::Pyinfra));
+        let mut rows = self.measure(work, &tools, &[Scenario::Distant])?;
+        for row in &mut rows {
+            row.round_trips = round_trips(row, nearby, links.len());
+        }
+        Ok(rows)
+    }
+
+    fn measure(
+        &self,
+        work: &mut Workspace,
+        tools: &[Tool],
+        scenarios: &[Scenario],
+    ) -> Result<Vec<Measured>> {
+        let mut runs: BTreeMap<(Scenario, Tool), Runs> = BTreeMap::new();
+        for round in 0..self.rounds {
+            let mut order = tools.to_vec();
+            order.retain(|tool| {
+                round < self.slow_rounds || matches!(tool, Tool::Floor | Tool::Windlass)
+            });
+            let first = round % order.len().max(1);
+            order.rotate_left(first);
+            for &scenario in scenarios {
+                let version = format!("{}-{round}", scenario.word());
+                if scenario != Scenario::Nothing {
+                    work.set_version(&version)?;
+                }
+                for &tool in &order {
+                    let name = format!("{}-{version}", tool.word());
+                    let log = self.logs.join(format!("{name}.log"));
+                    let entry = runs.entry((scenario, tool)).or_default();
+                    match run(self.lab, work, tool, scenario, &log) {
+                        Ok(sample) => {
+                            eprintln!("bench: {name}: {}", shown(sample.millis));
+                            entry.times.push(sample.millis);
+                            entry.processes.extend(sample.processes.map(f64::from));
+                        }
+                        Err(error) => {
+                            eprintln!("bench: {name}: FAILED: {error:#}");
+                            entry.failed += 1;
+                            entry.why = Some(format!("{error:#}"));
+                        }
                     }
                 }
             }
         }
+        print_roll_steps(&work.dir().join("state/rolls.db"));
+        Ok(summed(&runs))
     }
-    Ok(summed(&runs))
+}
+
+fn round_trips(distant: &Measured, nearby: &[Measured], turns: usize) -> Option<f64> {
+    let undelayed = nearby
+        .iter()
+        .find(|row| row.tool == distant.tool && row.scenario == Scenario::Change)?;
+    let added = distant.time.as_ref()?.median - undelayed.time.as_ref()?.median;
+    Some(added / millis(ROUND_TRIP) / turns as f64)
 }
 
 /// Windlass adopts new nodes; every other tool finds its files there already.
@@ -110,13 +151,14 @@ pub(super) fn run(
     tool: Tool,
     scenario: Scenario,
     log: &Path,
-) -> Result<f64> {
+) -> Result<Sample> {
     let out = File::create(log)?;
     let mut command = tool.command(scenario, work);
     command
         .stdin(Stdio::null())
         .stderr(out.try_clone()?)
         .stdout(out);
+    let before = nodes::next_process_ids(lab)?;
     let start = Instant::now();
     let status = command
         .status()
@@ -125,10 +167,14 @@ pub(super) fn run(
     if !status.success() {
         anyhow::bail!("{status}, see {}", log.display());
     }
-    if scenario == Scenario::Change {
+    let processes = nodes::started_between(&before, &nodes::next_process_ids(lab)?);
+    if matches!(scenario, Scenario::Change | Scenario::Distant) {
         nodes::verify(lab, work, tool)?;
     }
-    Ok(time)
+    Ok(Sample {
+        millis: time,
+        processes,
+    })
 }
 
 fn summed(runs: &BTreeMap<(Scenario, Tool), Runs>) -> Vec<Measured> {
@@ -148,6 +194,8 @@ fn summed(runs: &BTreeMap<(Scenario, Tool), Runs>) -> Vec<Measured> {
                 scenario: *scenario,
                 time,
                 ratio,
+                processes: Spread::of(&runs.processes).map(|count| count.median),
+                round_trips: None,
                 failed: runs.failed,
                 why: runs.why.clone(),
             }

@@ -30,16 +30,19 @@ pub enum Scenario {
     Nothing,
     /// All files would change: only say how; all are asked at once.
     Diff,
+    /// As `Change`, over links with a delay.
+    Distant,
 }
 
 impl Scenario {
-    pub(super) const ALL: [Self; 3] = [Self::Change, Self::Nothing, Self::Diff];
+    pub(super) const NEARBY: [Self; 3] = [Self::Change, Self::Nothing, Self::Diff];
 
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Change => "change",
             Self::Nothing => "nothing",
             Self::Diff => "diff",
+            Self::Distant => "distant",
         }
     }
 }
@@ -114,7 +117,7 @@ impl Tool {
             .arg("--extra-vars")
             .arg(format!("listen_port={}", self.port()));
         match scenario {
-            Scenario::Change => command.args(["--extra-vars", "batch=1"]),
+            Scenario::Change | Scenario::Distant => command.args(["--extra-vars", "batch=1"]),
             Scenario::Nothing => command.args(["--extra-vars", "batch=100%"]),
             Scenario::Diff => command.args(["--extra-vars", "batch=100%", "--check", "--diff"]),
         };
@@ -140,6 +143,12 @@ pub(super) fn roll_steps(database: &Path) -> Result<String> {
     Ok(said.out)
 }
 
+/// A gap in the profile must not cost the measurement.
+pub(super) fn print_roll_steps(database: &Path) {
+    let steps = roll_steps(database).unwrap_or_else(|error| format!("{error:#}"));
+    eprintln!("bench: seconds for each step of the last roll:\n{steps}");
+}
+
 fn windlass(scenario: Scenario, work: &Workspace) -> Command {
     let mut command = Command::new(&work.windlass);
     command
@@ -150,7 +159,7 @@ fn windlass(scenario: Scenario, work: &Workspace) -> Command {
         .arg("--identity")
         .arg(&work.identity);
     match scenario {
-        Scenario::Change | Scenario::Nothing => command.args(["roll", "--yes"]),
+        Scenario::Change | Scenario::Distant | Scenario::Nothing => command.args(["roll", "--yes"]),
         Scenario::Diff => command.args(["plan", "--diff"]),
     };
     command
@@ -162,7 +171,7 @@ fn pyinfra(scenario: Scenario, work: &Workspace) -> Command {
         .current_dir(work.dir())
         .env("BENCH_WORK", work.dir());
     match scenario {
-        Scenario::Change => command.args(["--yes", "--serial"]),
+        Scenario::Change | Scenario::Distant => command.args(["--yes", "--serial"]),
         Scenario::Nothing => command.arg("--yes"),
         Scenario::Diff => command.args(["--dry", "--diff"]),
     };

@@ -11,11 +11,11 @@ use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use windlass_tests::applications::Platform;
 use windlass_tests::bench::{
-    Machine, Report, RepositorySize, Tool, Workspace, aims, applications, check_time, compare,
-    default_policy, first_push, hooks, idle, idle_cluster, imports, markdown, measure_here,
-    new_tag, previews, pushes, scales, views,
+    Machine, Report, RepositorySize, Tool, ToolRounds, Workspace, aims, applications, check_time,
+    default_policy, edge, failing_tag, first_push, hooks, idle, idle_cluster, idle_static, imports,
+    markdown, measure_here, new_tag, previews, pushes, scales, views,
 };
-use windlass_tests::cluster::Cluster;
+use windlass_tests::cluster::{Cluster, program};
 use windlass_tests::lab::{Lab, LabSpec};
 
 #[derive(Parser)]
@@ -47,6 +47,8 @@ enum Part {
     Previews,
     Hooks,
     Views,
+    Edge,
+    IdleStatic,
     IdleCluster,
     NewTag,
     FirstPush,
@@ -72,7 +74,8 @@ struct Run {
     /// Generated repositories with more nodes are left out.
     #[arg(long, default_value_t = 100, env = "BENCH_CHECK_NODES")]
     check_nodes: u16,
-    /// How long the idle worker and cluster are measured; 0: leave them out. Under 10 overstates processor time.
+    /// How long the idle worker and cluster are measured; 0: leave them out. Under 10 overstates the
+    /// worker's processor time, and under 5 can miss the cluster's rarer checks.
     #[arg(long, default_value_t = 10, env = "BENCH_IDLE_MINUTES")]
     idle_minutes: u8,
     /// How often hooks are sent through RabbitMQ; 0: leave it out.
@@ -102,7 +105,8 @@ struct Run {
     /// The virtual environment with pyinfra and Ansible.
     #[arg(long)]
     venv: PathBuf,
-    #[arg(long)]
+    /// The program to measure. Unless it is beside this one, give it in the variable.
+    #[arg(long, env = "WINDLASS_BIN")]
     windlass: PathBuf,
     /// Where the tools' output goes.
     #[arg(long)]
@@ -122,13 +126,13 @@ impl Run {
             Part::Core => self.core_rounds,
             Part::Checks => self.check_rounds,
             Part::Pushes => self.push_rounds,
-            Part::IdleWorker | Part::IdleCluster => self.idle_minutes.into(),
+            Part::IdleWorker | Part::IdleStatic | Part::IdleCluster => self.idle_minutes.into(),
             Part::Tools | Part::DefaultPolicy => self.rounds,
             Part::Previews => self.preview_rounds,
             Part::Hooks => self.hook_rounds,
             Part::Views => self.view_rounds,
             Part::NewTag => self.tag_rounds,
-            Part::FirstPush => 1,
+            Part::Edge | Part::FirstPush => 1,
         }
     }
 
@@ -157,6 +161,10 @@ fn core(sites: usize, port: usize) -> Result<()> {
 }
 
 fn measure(run: &Run) -> Result<()> {
+    ensure!(
+        program()?.canonicalize()? == run.windlass.canonicalize()?,
+        "the labs would run another program than --windlass: set WINDLASS_BIN instead"
+    );
     fs::create_dir_all(&run.logs)?;
     let mut sections = Sections {
         run,
@@ -236,6 +244,10 @@ impl Sections<'_> {
             report.imports = imports(&run.windlass, run.check_rounds)?;
             Ok(())
         });
+        self.section("the edge", run.rounds_of(Part::Edge), |report| {
+            report.edge = Some(edge(&run.windlass)?);
+            Ok(())
+        });
     }
 
     fn with_aims(&mut self) {
@@ -306,20 +318,33 @@ impl Sections<'_> {
         self.section("a new tag", run.rounds_of(Part::NewTag), |report| {
             let platform = applications(false)?;
             let measured = new_tag(&platform, run.tag_rounds);
+            let failing = failing_tag(&platform, &run.logs.join("failing-tag.log"));
             keep_log(&platform, "new-tag.log");
+            report.failing_tag_seconds = failing.as_ref().ok().copied();
             report.new_tag = Some(measured?);
-            Ok(())
+            failing.map(drop)
         });
+        let static_minutes = run.rounds_of(Part::IdleStatic);
         let idle_minutes = run.rounds_of(Part::IdleCluster);
-        self.section("the idle cluster", idle_minutes, |report| {
-            let platform = applications(true)?;
-            let measured = idle_cluster(&platform, run.idle_window(), &mut report.idle_cluster);
-            keep_log(&platform, "idle-cluster.log");
-            measured
-        });
-        self.section("the first push", run.rounds_of(Part::FirstPush), |report| {
-            report.first_push = first_push(&run.logs)?;
+        let mut blog = None;
+        self.section("the blog's lab", static_minutes + idle_minutes, |_| {
+            blog = Some(applications(true)?);
             Ok(())
+        });
+        if let Some(platform) = blog {
+            self.section("idle with a static file", static_minutes, |report| {
+                report.idle_cluster = idle_static(&platform, run.idle_window())?;
+                Ok(())
+            });
+            self.section("the idle cluster", idle_minutes, |report| {
+                let nodes = idle_cluster(&platform, run.idle_window())?;
+                report.idle_cluster.extend(nodes);
+                Ok(())
+            });
+            keep_log(&platform, "idle-cluster.log");
+        }
+        self.section("the first push", run.rounds_of(Part::FirstPush), |report| {
+            first_push(&run.logs, &mut report.first_push)
         });
     }
 }
@@ -334,14 +359,16 @@ fn on_nodes(run: &Run, report: &mut Report) -> Result<()> {
     report.machine.measure_login(&lab);
     let folder = tempfile::tempdir()?;
     let mut work = Workspace::create(&lab, folder.path(), &run.windlass, &run.venv)?;
-    report.nodes = compare(
-        &lab,
-        &mut work,
-        &tools,
-        run.rounds,
-        run.slow_rounds,
-        &run.logs,
-    )?;
+    let rounds = ToolRounds {
+        lab: &lab,
+        tools: &tools,
+        rounds: run.rounds,
+        slow_rounds: run.slow_rounds,
+        logs: &run.logs,
+    };
+    report.nodes = rounds.nearby(&mut work)?;
+    let distant = rounds.distant(&mut work, &report.nodes)?;
+    report.nodes.extend(distant);
     Ok(())
 }
 

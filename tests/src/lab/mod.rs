@@ -12,6 +12,7 @@ mod network;
 mod node;
 mod packages;
 mod slot;
+mod slow_link;
 mod spec;
 mod wait;
 
@@ -20,5 +21,6 @@ pub use lifecycle::Lab;
 pub use meter::CpuMeter;
 pub use node::Node;
 pub use slot::reap_stale;
+pub use slow_link::SlowLink;
 pub use spec::{Base, Disk, LabSpec, NodeSpec};
 pub use wait::wait_until;

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use anyhow::Result;
 use windlass_tests::cluster::Said;
-use windlass_tests::lab::{Base, Disk, LabSpec};
+use windlass_tests::lab::{Base, Disk, LabSpec, SlowLink};
 
 use super::application;
 use super::owner::Owner;
 use super::provider::Provider;
 use super::quick_start::prepare_worker;
-use super::vps::{DNS_PACKAGES, PACKAGES, SlowLink, rent_nearby};
+use super::vps::{DNS_PACKAGES, PACKAGES, rent_nearby};
 
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 const TESTS: &str = env!("CARGO_MANIFEST_DIR");
@@ -58,7 +58,7 @@ fn any_one_of_three_nodes_can_vanish() -> Result<()> {
     let mut links = Vec::new();
     for name in NODES {
         owner.add_to_profile(&format!("export {name}={}", lab.node(name).ip()))?;
-        links.push(SlowLink::start(&owner, lab.node(name), DELAY)?);
+        links.push(SlowLink::start(lab.node(name), DELAY)?);
         prepare(&owner, name)?;
     }
     let provider = Provider::delegating(&owner)?;

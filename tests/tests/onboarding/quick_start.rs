@@ -8,13 +8,13 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use tempfile::TempDir;
 use windlass_tests::cluster::{Authority, Said, program};
-use windlass_tests::lab::{Base, Disk, LabSpec, Node, wait_until};
+use windlass_tests::lab::{Base, Disk, LabSpec, Node, SlowLink, wait_until};
 use windlass_tests::manual;
 
 use super::application;
 use super::owner::Owner;
 use super::provider::Provider;
-use super::vps::{BUSY_APT, PACKAGES, SlowLink, rent};
+use super::vps::{BUSY_APT, PACKAGES, rent};
 
 /// The README's machine. The owner's SSH configuration maps it to one of the lab.
 const EXAMPLE: &str = "203.0.113.7";
