@@ -3,11 +3,13 @@
 # "KIND TAB WORDS". The first reading leaves out the steps that began more than $2 seconds ago.
 file=/run/windlass-progress
 read -r now _ </proc/uptime
-for _ in $(seq 20); do
-    count=$(wc -l 2>/dev/null <"$file") || count=0
-    [ "$count" = "$1" ] || break
-    sleep 0.5
-done
+count_lines() { count=$(wc -l 2>/dev/null <"$file") || count=0; }
+count_lines
+if [ "$count" = "$1" ]; then
+    # The kernel wakes tail, which ends with its reader.
+    timeout 10 tail -F -n "+$((count + 1))" "$file" 2>/dev/null | read -r _ || true
+    count_lines
+fi
 echo "$count"
 [ "$count" != "$1" ] && [ "$count" != 0 ] || exit 0
 awk -F '\t' -v seen="$1" -v count="$count" -v since="$((${now%.*} - $2))" '
