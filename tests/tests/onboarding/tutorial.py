@@ -4,6 +4,7 @@ The step `begin` prints the other steps. The caller carries out `power-off`.
 `compare` needs no lab, so an edited page can be compared with the last transcript in RESULTS.
 """
 
+import calendar
 import json
 import os
 import re
@@ -23,16 +24,17 @@ SECTIONS = {
 GUIDE = [name for name in SECTIONS if name.startswith("guide")]
 TASKS = [name for name in SECTIONS if name not in GUIDE]
 # The guide's last two sections enable failover and lose a node.
-STEPS = [*GUIDE[:-2], "screenshot", *TASKS, "clean", GUIDE[-2], "power-off", GUIDE[-1], "compare"]
+STEPS = [*GUIDE[:-2], *TASKS, "screenshot", "clean", GUIDE[-2], "power-off", GUIDE[-1], "compare"]
 # A command with this comment is repeated until it prints what the page shows.
 LATER = "# after "
 PATIENCE_SECONDS = 240
-MOST_FILES = 45
+MOST_FILES = 40
 LIVE_LOG = "terminal.log"
 # Dates, times, digests, durations and sizes differ from run to run, and a scheduled backup adds files and snapshots.
 VARYING = re.compile(
     r"\d{4}-\d\d-\d\d|((Mon|Tue|Wed|Thu|Fri|Sat|Sun) )?\d\d:\d\d(:\d\d)?"
     r"|\b[0-9a-f]{7,}\b|\b[\d.]+ ?(s|min|days|files|snapshots|[kKM]i?B)\b"
+    rf"|\b\d\d? ({'|'.join(calendar.month_name[1:])})"
 )
 
 
@@ -127,7 +129,7 @@ def screenshot(picture: Path) -> None:
     with subprocess.Popen(["timeout", "120", "windlass", "worker", "ui"], stdout=subprocess.DEVNULL) as tunnel:
         try:
             subprocess.run(["curl", "-fsSo/dev/null", "--retry", "6", "--retry-all-errors", url], check=True)
-            browser = ["chromium-headless-shell", "--no-sandbox", "--hide-scrollbars", "--window-size=1100,1700"]
+            browser = ["chromium-headless-shell", "--no-sandbox", "--hide-scrollbars", "--window-size=1100,1000"]
             subprocess.run([*browser, "--timeout=10000", f"--screenshot={picture}", url], check=True, timeout=90)
         finally:
             tunnel.terminate()

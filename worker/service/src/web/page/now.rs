@@ -142,7 +142,7 @@ fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::R
             if first.mark == StateMark::Ok
                 && known.record.rolled.as_ref() == Some(&report.commit) =>
         {
-            top.add(&link(&known.roll_path(report), "See the roll"));
+            top.add(&(link(&known.roll_path(report), "See the roll") + "."));
         }
         (None, None, Some(report)) => {
             let last = link(&known.roll_path(report), "The last commit");
