@@ -14,7 +14,7 @@ local LONGEST_REST = 300
 -- Returns an instance's next state, from the statistics of its server and the status of its port.
 local function next_state(state, stats, port_status)
     -- Requests that have failed or still wait.
-    local doubts = stats.stot - stats.hrsp_2xx
+    local doubts = stats.stot - stats.hrsp_2xx - stats.hrsp_3xx - stats.hrsp_4xx
     local is_resting, ticks = state.is_resting, state.ticks - 1
     if stats.status ~= (is_resting and "no check" or "UP") or is_resting and port_status ~= "UP" then
         is_resting, ticks = false, PROBATION

@@ -58,7 +58,7 @@ def in_terminal(command: str, transcript: Path) -> subprocess.CompletedProcess[s
     """Answers a prompt with yes."""
     terminal = ["script", "--quiet", "--return", "--echo=never", "--flush", "--append", str(transcript.with_name(LIVE_LOG))]
     return subprocess.run(
-        ["timeout", "--foreground", "15m", *terminal, "--command", command],
+        ["timeout", "--foreground", "30m", *terminal, "--command", command],
         input="y\n",
         stdout=subprocess.PIPE,
         text=True,

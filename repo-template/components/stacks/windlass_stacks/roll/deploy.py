@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
+from threading import Event
 from typing import assert_never
 
 from windlass_lib import docker
@@ -191,8 +192,18 @@ def _usages(due: list[Update]) -> list[Usage | None]:
 def _deploy_together(workers: list[Update], stacks: list[Stack]) -> None:
     """Raises a failure only after the updates under way have ended, so that the rollback meets none of them."""
     progress.step(f"{workers[0].service.stack}: updating {', '.join(update.service.name for update in workers)} together")
+    failed = Event()
+
+    def deploy_unless_failed(update: Update) -> None:
+        try:
+            if not failed.is_set():
+                _deploy(update, stacks)
+        except BaseException:
+            failed.set()
+            raise
+
     with ThreadPoolExecutor(WORKERS_AT_ONCE) as pool:
-        list(pool.map(lambda update: _deploy(update, stacks), workers))
+        list(pool.map(deploy_unless_failed, workers))
 
 
 def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:

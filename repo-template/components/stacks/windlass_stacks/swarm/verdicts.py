@@ -97,7 +97,7 @@ def describe_check(state: Json) -> str:
     if not results or not results[-1]["ExitCode"]:
         return ""
     output = results[-1]["Output"]
-    lines = output.strip().splitlines()
+    lines = [line for line in output.splitlines() if line.strip()]
     if len(output.encode()) >= CHECK_OUTPUT:
         # The cut may be within a secret, which could then not be masked.
         lines = lines[:-1]
