@@ -1,6 +1,8 @@
 //! The records that the workers of a cluster share at a real broker: one worker at a time has them
 //! open, and nothing is lost.
 
+use std::future::poll_fn;
+use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -13,6 +15,7 @@ use super::fixture::{BrokerFixture, SOON, cluster, on_each_broker};
 on_each_broker!(
     one_worker_at_a_time_and_each_knows_what_was_put,
     who_was_cut_off_changes_nothing_any_more,
+    an_interrupted_opening_holds_no_lock,
     what_was_put_outlives_the_broker,
     those_who_wait_for_it_have_it_one_after_the_other,
 );
@@ -109,6 +112,29 @@ async fn who_was_cut_off_changes_nothing_any_more(version: Version) -> Result<()
     drop(open);
     let last = opened(&other).await?;
     ensure!(texts(last.as_ref()) == [pair("certificate blog", "of the other")]);
+    Ok(())
+}
+
+/// Gives up at each point at which the opening waits for the broker.
+async fn an_interrupted_opening_holds_no_lock(version: Version) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    let store = shared_store(&place.broker.url("v0"))?;
+    for polls in 1..=40 {
+        let (mut opening, mut left) = (store.open(), polls);
+        poll_fn(|context| {
+            left -= 1;
+            match opening.as_mut().poll(context).is_ready() || left == 0 {
+                true => Poll::Ready(()),
+                false => Poll::Pending,
+            }
+        })
+        .await;
+        drop(opening);
+        let next = opened(&store)
+            .await
+            .with_context(|| format!("after {polls} polls"))?;
+        next.close().await;
+    }
     Ok(())
 }
 

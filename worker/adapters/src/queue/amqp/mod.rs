@@ -7,6 +7,7 @@
 //! handler is free, and `replication` exchanges rows between the workers' databases. docs/queue.md
 //! has the drawing.
 
+mod connection;
 mod dead_letters;
 mod deliveries;
 mod message;

@@ -14,8 +14,9 @@ use lapin::options::{
     BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions,
 };
 use lapin::types::FieldTable;
-use lapin::{Channel, Confirmation, Connection, Consumer};
+use lapin::{Channel, Confirmation, Consumer};
 
+use super::connection::OwnedConnection;
 use super::outbox_sender::LOOK_AGAIN;
 use super::session::{BrokerSession, acknowledge, dead_letter, inspect};
 use super::state::AmqpState;
@@ -35,7 +36,7 @@ const PAUSE: Duration = Duration::from_secs(10);
 /// A connection on which this worker sends its rows and receives those of the others.
 struct ReplicationLink {
     worker: String,
-    connection: Connection,
+    connection: OwnedConnection,
     telling: Channel,
     /// The consumer's channel: dropping it would close it.
     _hearing: Channel,

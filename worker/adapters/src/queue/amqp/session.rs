@@ -18,6 +18,7 @@ use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 use windlass_model::ids::ClusterName;
 
+use super::connection::OwnedConnection;
 use super::message::{self, Outgoing};
 use super::settings::Settings;
 use super::topology;
@@ -46,8 +47,8 @@ pub(super) enum SendError {
 }
 
 pub(super) struct BrokerSession {
-    publishing: Connection,
-    consuming: Connection,
+    publishing: OwnedConnection,
+    consuming: OwnedConnection,
     publisher: Channel,
     consumer: Channel,
     sharer: Channel,

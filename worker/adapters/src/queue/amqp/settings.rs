@@ -12,6 +12,8 @@ use lapin::tcp::{OwnedIdentity, OwnedTLSConfig};
 use lapin::uri::{AMQPScheme, AMQPUri};
 use lapin::{Connection, ConnectionProperties};
 
+use super::connection::OwnedConnection;
+
 /// A side that is silent for twice this long counts as dead.
 const HEARTBEAT_SECONDS: u16 = 10;
 /// For the whole handshake. RabbitMQ itself ends an unauthenticated connection after ten seconds.
@@ -109,14 +111,14 @@ impl Settings {
     }
 
     /// Connects to the first node that accepts it. The broker's own lists show `purpose`.
-    pub(super) async fn connect(&self, purpose: &str) -> Result<Connection, String> {
+    pub(super) async fn connect(&self, purpose: &str) -> Result<OwnedConnection, String> {
         let mut errors = Vec::new();
         for (host, port) in self.nodes() {
             let mut uri = self.uri.clone();
             (uri.authority.host, uri.authority.port) = (host, port);
             let node = format!("{}:{}", uri.authority.host, uri.authority.port);
             match self.connect_to(uri, purpose).await {
-                Ok(connection) => return Ok(connection),
+                Ok(connection) => return Ok(OwnedConnection::new(connection)),
                 Err(why) if self.others.is_empty() => return Err(why),
                 Err(why) => errors.push(format!("{node}: {why}")),
             }

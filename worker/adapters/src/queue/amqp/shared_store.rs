@@ -18,10 +18,11 @@ use lapin::options::{
     BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions,
 };
 use lapin::types::{AMQPValue, FieldTable};
-use lapin::{BasicProperties, Channel, Confirmation, Connection, Consumer};
+use lapin::{BasicProperties, Channel, Confirmation, Consumer};
 use uuid::Uuid;
 use windlass_model::ids::ClusterName;
 
+use super::connection::OwnedConnection;
 use super::session::acknowledge;
 use super::settings::Settings;
 use super::topology;
@@ -95,7 +96,7 @@ struct Kept {
 }
 
 struct Open {
-    connection: Connection,
+    connection: OwnedConnection,
     channel: Channel,
     consumer: Consumer,
     route: String,
