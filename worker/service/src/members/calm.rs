@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::{Instant, timeout};
-use windlass_adapters::node::Nodes;
-use windlass_adapters::ports::NodeWriter as _;
+use windlass_adapters::ports::NodeWriter;
 use windlass_engine::observed::Observed;
 use windlass_model::shell::shell_quote;
 
@@ -42,7 +41,7 @@ impl Calm {
     }
 
     /// What the script prints on all members. `None` if one does not answer, or has no unit.
-    pub(crate) async fn fingerprint(nodes: &Nodes, observed: &Observed) -> Option<String> {
+    pub(crate) async fn fingerprint(nodes: &impl NodeWriter, observed: &Observed) -> Option<String> {
         let mut queries = Vec::new();
         for node in observed.nodes.keys() {
             let Some(release) = observed.state(node).and_then(|it| it.current.as_ref()) else {
