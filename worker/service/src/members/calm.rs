@@ -41,7 +41,10 @@ impl Calm {
     }
 
     /// What the script prints on all members. `None` if one does not answer, or has no unit.
-    pub(crate) async fn fingerprint(nodes: &impl NodeWriter, observed: &Observed) -> Option<String> {
+    pub(crate) async fn fingerprint(
+        nodes: &impl NodeWriter,
+        observed: &Observed,
+    ) -> Option<String> {
         let mut queries = Vec::new();
         for node in observed.nodes.keys() {
             let Some(release) = observed.state(node).and_then(|it| it.current.as_ref()) else {
