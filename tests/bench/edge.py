@@ -81,7 +81,7 @@ def cpu_microseconds(pid: int) -> float:
 def measure(config: str) -> tuple[float, float]:
     """Returns the requests a second, and the proxy's processor time for each. Log lines are written and discarded."""
     with haproxy(config.replace("log /dev/log", "log 127.0.0.1:514"), 80) as pid:
-        # The edge reuses connections according to the last second's rate.
+        # The first run warms the proxy up.
         subprocess.check_output(WRK)
         before = cpu_microseconds(pid)
         report = subprocess.check_output(WRK, text=True)
@@ -101,10 +101,7 @@ def main() -> None:
         "Plain HAProxy with keep-alive": PLAIN,
         "The same with a request log and `X-Forwarded-For`": PLAIN + LOGGING,
         "Windlass' edge": edge,
-        "The edge with unlimited keep-alive": re.sub(r".*txn\.(closing|rate).*| pool-purge-delay \S+", "", edge),
-        "The edge with a connection for each request": edge.replace(
-            "backend site-app\n", "backend site-app\n option http-server-close\n"
-        ),
+        "The edge with keep-alive": edge.replace("option http-server-close", ""),
     }
     with haproxy(APPLICATION, PORT), socket.socket(type=socket.SOCK_DGRAM) as syslog:
         syslog.bind(("127.0.0.1", 514))
