@@ -885,8 +885,11 @@ suites:
       - "windlass::integration definitions::traffic::"
       - "windlass::integration definitions::visitors::"
       - "windlass::integration zones::"
+      - "windlass-tests::e2e components::their_edge_"
       - windlass-adapters check::runner::tests::hostile::many_processes_
     inputs:
+      - tests/bench/edge.py
+      - tests/components/edge_served.py
       - repo-template/components/bind-
       - repo-template/components/haproxy/
       - worker/model/src/model/

@@ -81,7 +81,7 @@ def cpu_microseconds(pid: int) -> float:
 def measure(config: str) -> tuple[float, float]:
     """Returns the requests a second, and the proxy's processor time for each. Log lines are written and discarded."""
     with haproxy(config.replace("log /dev/log", "log 127.0.0.1:514"), 80) as pid:
-        # The first run warms the proxy up.
+        # The edge reuses connections according to the last second's rate.
         subprocess.check_output(WRK)
         before = cpu_microseconds(pid)
         report = subprocess.check_output(WRK, text=True)
@@ -101,7 +101,10 @@ def main() -> None:
         "Plain HAProxy with keep-alive": PLAIN,
         "The same with a request log and `X-Forwarded-For`": PLAIN + LOGGING,
         "Windlass' edge": edge,
-        "The edge with keep-alive": edge.replace("option http-server-close", ""),
+        "The edge with unlimited keep-alive": re.sub(r".*(txn\.closing|txn\.rate|pool-purge-delay).*", "", edge),
+        "The edge with a connection for each request": edge.replace(
+            "backend site-app\n", "backend site-app\n option http-server-close\n"
+        ),
     }
     with haproxy(APPLICATION, PORT), socket.socket(type=socket.SOCK_DGRAM) as syslog:
         syslog.bind(("127.0.0.1", 514))

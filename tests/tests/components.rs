@@ -65,3 +65,15 @@ fn their_postgresql_users_have_only_what_is_defined() -> Result<()> {
         .hides("Ran 0 tests");
     Ok(())
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn their_edge_rests_its_checks_and_leaves_a_replaced_container() -> Result<()> {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/components");
+    let mut python = Command::new("/usr/bin/python3");
+    python.args(["-B", "edge_served.py"]);
+    Said::of(python.env("WINDLASS_BIN", program()?).current_dir(folder))?
+        .ended(0)
+        .hides("Ran 0 tests");
+    Ok(())
+}

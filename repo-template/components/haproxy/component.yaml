@@ -38,7 +38,7 @@ var_types:
   timeout: { description: How long a client or an application may be silent within a request., type: duration, max: 24d, unit_from: 5000 }
   forward_timeout: { description: How long a connection of a forward may be idle., type: duration, max: 24d, unit_from: 5000 }
   check_interval: { description: The time between health checks of an instance., type: duration, min: 1ms, max: 24d, unit_from: 100 }
-  standby_interval: { description: "The time between health checks of a healthy instance on another node, if it is a backup or the site's only instance.", type: duration, min: 1ms, max: 24d, unit_from: 100 }
+  standby_interval: { description: "The time between health checks of a healthy instance on another node, if it is a backup or the site's only instance, unless its check can rest.", type: duration, min: 1ms, max: 24d, unit_from: 100 }
   hard_stop_after: { description: How long a replaced HAProxy process may finish its requests., type: duration, max: 24d, unit_from: 5000 }
   redirect_code:
     description: The status of redirects; a site may set its own. Browsers forget a 302 and remember a 301.
@@ -139,6 +139,11 @@ files:
     template: haproxy.cfg.tera
     mode: "0640"
     owner: root:haproxy
+  # This `each` has one item, and only names the list.
+  - each: stack_ports in [[o.port for o in offers.ports if o.component == "stacks"] | unique]
+    when: '[r for r in routes if r.port and r.port in stack_ports and r.health?.path == "/"] | length > 0'
+    path: /etc/haproxy/rest.lua
+    source: rest.lua
   - path: /etc/haproxy/hosts.map
     template: hosts.map.tera
   - path: /etc/haproxy/secure-hosts.map

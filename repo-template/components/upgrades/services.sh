@@ -14,7 +14,7 @@ refuse_visitors() { # -I or -D
 stop_haproxy() {
     # Address and port of each server that is up by a health check.
     echo 'show servers state' | socat - UNIX:/run/haproxy/admin.sock |
-        awk '$6 == 2 && $12 == 3 && $19 > 0 { print $5, $19 }' | sort -u >"$state/backends" || true
+        awk '$2 != "ports" && $6 == 2 && $12 == 3 && $19 > 0 { print $5, $19 }' | sort -u >"$state/backends" || true
     refuse_visitors -I
     sleep 1
     systemctl stop haproxy.service || true

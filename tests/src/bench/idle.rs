@@ -17,8 +17,8 @@ use crate::cluster::Cluster;
 use crate::lab::{CpuMeter, Lab, wait_until};
 use crate::port;
 
-/// For what follows a roll: the first health check, and HAProxy's old processes.
-const SETTLING: Duration = Duration::from_secs(10);
+/// For what follows a roll: HAProxy's old processes, and its checks until they rest.
+const SETTLING: Duration = Duration::from_secs(40);
 const DEFAULT_SWEEP: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Serialize)]
