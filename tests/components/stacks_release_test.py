@@ -113,6 +113,12 @@ class Workers(Tables):
             self.assertRaisesRegex(StepError, "beat crashed", deploy._apply, steps, [], [BEAT, MAIL])
         self.assertEqual(finished, [MAIL])
 
+    def test_no_further_worker_starts_after_a_failure(self) -> None:
+        update_one = Mock(side_effect=StepError("beat crashed"))
+        with patch.multiple(deploy, _deploy=update_one, WORKERS_AT_ONCE=1, progress=Mock()):
+            self.assertRaisesRegex(StepError, "beat crashed", deploy._deploy_together, [BEAT, MAIL], [])
+        update_one.assert_called_once_with(BEAT, [])
+
 
 class Copies(Tables):
     def setUp(self) -> None:

@@ -190,7 +190,7 @@ fn a_new_site_is_judged_after_the_deferred_step_of_its_own_node() {
     ));
     for (name, gate) in step.gates() {
         let counts = *name == node && is_site(&gate.label);
-        assert!(step.may_excuse(&gate.label) || counts, "{}", gate.label);
+        assert_eq!(step.may_excuse(&gate.label), !counts, "{}", gate.label);
         step.excuse(&gate.label);
     }
     let counting = step.gates().into_iter();

@@ -102,3 +102,30 @@ pub(super) fn record(progress: &mut DeployProgress, node: &NodeName, lines: &str
         progress.activity = before;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead as _, BufReader};
+    use std::process::{Command, Stdio};
+
+    use super::SCRIPT;
+
+    #[test]
+    fn the_script_waits_for_a_new_line() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("progress");
+        std::fs::write(&file, "old\n").unwrap();
+        let script = SCRIPT.replace("/run/windlass-progress", "progress");
+        let mut reader = Command::new("sh")
+            .args(["-euxc", &script, "sh", "1", "5"])
+            .current_dir(folder.path())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut trace = BufReader::new(reader.stderr.take().unwrap()).lines();
+        assert!(trace.any(|line| line.unwrap().contains("timeout")));
+        std::fs::write(&file, "old\nnew\n").unwrap();
+        assert_eq!(reader.wait_with_output().unwrap().stdout, b"2\nline\tnew\n");
+    }
+}
