@@ -30,14 +30,10 @@ fn name(number: usize) -> String {
     }
 }
 
-/// The child process of the tests below, and nothing by itself. It exits here, because the harness
-/// would print below the result.
-#[test]
+/// The child process of the tests below. It exits here, because the harness would print below the
+/// result.
 #[expect(clippy::exit, reason = "a child of a test")]
-fn child_that_shows_a_roll() {
-    let Ok(wanted) = std::env::var(CHILD) else {
-        return;
-    };
+fn show_a_roll(wanted: &str) -> ! {
     let numbers: Vec<usize> = wanted.split(' ').map(|n| n.parse().unwrap()).collect();
     let &[nodes, lines] = numbers.as_slice() else {
         panic!("{wanted}");
@@ -70,13 +66,16 @@ fn child(nodes: usize, lines: usize) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command
         .args(["--exact", "--nocapture"])
-        .arg("output::tests::child_that_shows_a_roll")
+        .arg("output::tests::a_result_is_all_there_in_the_end_and_so_is_what_came_before")
         .env(CHILD, format!("{nodes} {lines}"));
     command
 }
 
 #[test]
 fn a_result_is_all_there_in_the_end_and_so_is_what_came_before() {
+    if let Ok(wanted) = std::env::var(CHILD) {
+        show_a_roll(&wanted);
+    }
     for (nodes, lines, rows, columns) in [
         (4, 3, 24, 80),
         (1, 0, 24, 80),

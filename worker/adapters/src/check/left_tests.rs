@@ -99,12 +99,9 @@ async fn looks_that_were_given_up_leave_nothing() {
     }
 }
 
-/// The child process of the test below; it does nothing by itself.
-#[tokio::test]
-async fn child_that_looks_for_ever() {
-    if std::env::var_os(CHILD).is_none() {
-        return;
-    }
+/// The child process of the test below.
+#[tokio::main(flavor = "current_thread")]
+async fn look_for_ever() {
     let mut running = JoinSet::new();
     for until in moments() {
         if running.len() == AT_ONCE {
@@ -116,10 +113,13 @@ async fn child_that_looks_for_ever() {
 
 #[test]
 fn a_worker_that_is_killed_leaves_no_sandbox() {
+    if std::env::var_os(CHILD).is_some() {
+        return look_for_ever();
+    }
     for after in moments().take(10) {
         let mut worker = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "--nocapture"])
-            .arg("check::enter::tests::child_that_looks_for_ever")
+            .arg("check::enter::tests::a_worker_that_is_killed_leaves_no_sandbox")
             .env(CHILD, "1")
             .stdout(Stdio::null())
             .spawn()

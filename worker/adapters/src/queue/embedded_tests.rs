@@ -96,12 +96,8 @@ async fn what_a_dead_worker_held_is_given_out_again() {
 
 const CHILD: &str = "WINDLASS_TEST_QUEUE";
 
-/// Publishes until it is killed: the child process of the test below, which does nothing by itself.
-#[tokio::test]
-async fn child_that_publishes_for_ever() {
-    let Ok(path) = std::env::var(CHILD) else {
-        return;
-    };
+/// Publishes until it is killed: the child process of the test below.
+async fn publish_for_ever(path: &str) {
     let queue = EmbeddedQueue::new(Store::open(path.as_ref()).unwrap(), Duration::from_secs(60));
     let cluster: ClusterName = "example".parse().unwrap();
     for n in 0_u64.. {
@@ -120,13 +116,16 @@ async fn child_that_publishes_for_ever() {
 
 #[tokio::test]
 async fn what_was_published_survives_kill_9() {
+    if let Ok(path) = std::env::var(CHILD) {
+        return publish_for_ever(&path).await;
+    }
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("q.db");
     let mut child = Command::new(std::env::current_exe().unwrap())
         .args([
             "--exact",
             "--nocapture",
-            "queue::embedded::tests::child_that_publishes_for_ever",
+            "queue::embedded::tests::what_was_published_survives_kill_9",
         ])
         .env(CHILD, &path)
         .stdout(Stdio::piped())
@@ -140,6 +139,7 @@ async fn what_was_published_survives_kill_9() {
     let published: Vec<String> = published.take(50).collect();
     child.kill().unwrap();
     child.wait().unwrap();
+    assert_eq!(published.len(), 50);
     let queue = EmbeddedQueue::new(Store::open(&path).unwrap(), Duration::from_secs(60));
     let kept = queue.list(100_000).await.unwrap();
     for id in published {
