@@ -21,7 +21,7 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker mariadb postgresql secrets delay clock mail page monitoring package scripts python newer-pebble rabbitmq4"
+everything="build check lab outside authority broker mariadb postgresql restic secrets delay clock mail page monitoring package scripts python newer-pebble rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
@@ -68,8 +68,9 @@ group check "to check configurations as the worker does" \
 group secrets "to decrypt the secrets of a repository" age
 group lab "to boot the lab's machines" mmdebstrap systemd-container iproute2 nftables util-linux openssh-client
 group broker "to test against a message broker" rabbitmq-server
-group mariadb "to test backups against Galera" mariadb-server-core mariadb-client galera-4 tzdata
+group mariadb "to test backups against Galera" mariadb-server-core mariadb-client galera-4 tzdata percona-toolkit
 group postgresql "to test against PostgreSQL" postgresql pgbackrest restic python3-psycopg2
+group restic "to test off-site backups" restic
 group authority "to test against a certificate authority" pebble
 group outside "to look at the lab from outside" curl bind9-dnsutils socat openssl jq
 group delay "to delay the lab's network" python3

@@ -5,9 +5,7 @@ galera_restores.py, wal_restores.py and the lab's rebuild.sh do the same for the
 
 import os
 import re
-import shutil
 import time
-import unittest
 from unittest.mock import Mock, patch
 
 from backup_transfer_test import PULL, WithMachine
@@ -58,7 +56,6 @@ class Advice(WithMachine):
         self.machine.ok(f"rm data/a; {PULL}; mv store hidden; mv disk store; {PULL}")
         self.assert_returns("before-loss")
 
-    @unittest.skipUnless(shutil.which("restic"), "needs restic")
     def test_new_starts_of_store_and_repository_delete_no_off_site_copy(self) -> None:
         machine = self.machine
         machine.configure("offsite", repository=f"{machine.root}/restic", prune=True, keep={"daily": 1})

@@ -1,7 +1,6 @@
 """Pulls, restores and off-site copies with the real program, over lines that break, crawl or hang."""
 
 import os
-import shutil
 import tempfile
 import time
 import unittest
@@ -135,7 +134,6 @@ class Pulls(WithMachine):
         self.assert_restores()
 
 
-@unittest.skipUnless(shutil.which("restic"), "needs restic")
 class Offsite(WithMachine):
     def test_copies_go_only_to_the_repository_of_the_first(self) -> None:
         machine, copy = self.machine, "./program copy"

@@ -1,7 +1,6 @@
 """`windlass run galera convert` and the time zone tables, with two real members on loopback."""
 
 import re
-import shutil
 import subprocess
 import tempfile
 import threading
@@ -186,7 +185,6 @@ class Conversions(unittest.TestCase):
         with self.writing():
             self.convert(merge=True)
 
-    @unittest.skipUnless(shutil.which("pt-online-schema-change"), "needs percona-toolkit")
     def test_the_manuals_online_schema_change_loses_nothing(self):
         self.fill("(id INT PRIMARY KEY, customer INT INVISIBLE)", "", "")
         self.first.run("GRANT ALL ON shop.* TO shop IDENTIFIED BY 'tea'")

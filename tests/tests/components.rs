@@ -1,5 +1,6 @@
 //! The unit tests of the components' Python, in `tests/components`, and the check of their shell.
 
+use std::fs;
 use std::process::Command;
 
 use anyhow::Result;
@@ -12,11 +13,42 @@ fn unittest(folder: &str) -> Command {
     unittest
 }
 
-#[test]
-fn the_unit_tests_of_their_python_pass() -> Result<()> {
-    Said::of(&mut unittest("components"))?
+/// These start the backup programs and restic many times.
+const SLOW: [&str; 2] = ["backup_advice_test.py", "backup_transfer_test.py"];
+
+fn run_test_files(is_chosen: fn(&str) -> bool) -> Result<()> {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/components");
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        files.push(entry?.file_name().display().to_string());
+    }
+    files.retain(|file| file.ends_with("_test.py") && is_chosen(file));
+    files.sort();
+    let mut python = Command::new("/usr/bin/python3");
+    python.args(["-B", "-m", "unittest"]).args(files);
+    Said::of(python.current_dir(folder))?
         .ended(0)
         .hides("Ran 0 tests");
+    Ok(())
+}
+
+#[test]
+fn the_unit_tests_of_their_python_pass() -> Result<()> {
+    run_test_files(|file| !SLOW.contains(&file))
+}
+
+#[test]
+fn the_slow_tests_of_their_python_pass() -> Result<()> {
+    run_test_files(|file| SLOW.contains(&file))
+}
+
+/// A skipped test would count as passed. What a test needs belongs in the `needs` of its suite.
+#[test]
+fn no_python_test_can_skip() -> Result<()> {
+    let skips = r"unittest\.skip|@skip|[sS]kipTest|expectedFailure";
+    let mut grep = Command::new("grep");
+    grep.args(["-rnE", "--include=*.py", skips, env!("CARGO_MANIFEST_DIR")]);
+    Said::of(&mut grep)?.ended(1);
     Ok(())
 }
 
