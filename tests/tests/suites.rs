@@ -93,6 +93,13 @@ impl Project {
         fs::read_to_string(self.dir.path().join(path)).unwrap_or_default()
     }
 
+    /// The digests of the suite's last pass, or `failed`.
+    fn recorded(&self, suite: &str) -> Option<String> {
+        let lock = self.read("tests/suites.lock");
+        let (_, rest) = lock.split_once(&format!("\n{suite} "))?;
+        rest.split_whitespace().next().map(str::to_owned)
+    }
+
     /// Runs a line of shell in which `suites` is the program, and requires that these tests ran.
     #[track_caller]
     fn runs(&self, line: &str, tests: &[&str]) -> Result<Said> {
@@ -221,6 +228,19 @@ fn ci_reports_a_due_suite_that_does_not_fit() -> Result<()> {
     let said = project.runs("suites ci 1800", &["database", "database13"])?;
     said.ended(0)
         .names(&["Not run, and due (make test-due): long\n"]);
+    Ok(())
+}
+
+#[test]
+fn ci_starts_a_suite_that_never_ran_and_records_its_failure() -> Result<()> {
+    let project = Project::new()?;
+    project.write(
+        "tests/suites.lock",
+        "database old 3000\ndatabase-13 old 3000\n",
+    )?;
+    project.write("long.log", "")?;
+    project.runs("suites ci 300", &["long"])?.ended(1);
+    assert_eq!(project.recorded("long").as_deref(), Some("failed"));
     Ok(())
 }
 

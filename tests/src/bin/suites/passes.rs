@@ -72,6 +72,11 @@ impl Passes {
         recorded.is_some_and(|(digests, _)| *digests == now.to_string())
     }
 
+    /// Whether a pass or a failure is recorded, on whatever sources.
+    pub fn has_result(&self, suite: &str) -> bool {
+        self.suites.contains_key(suite)
+    }
+
     pub fn duration(&self, suite: &str) -> Option<Duration> {
         self.suites
             .get(suite)
@@ -83,12 +88,12 @@ impl Passes {
         self.update(|suites| _ = suites.insert(suite.to_owned(), pass));
     }
 
-    /// A failure cancels an earlier pass on the same sources. The duration stays.
-    pub fn revoke(&mut self, suite: &str) {
+    /// A failure cancels an earlier pass on the same sources. An earlier duration stays.
+    pub fn record_failure(&mut self, suite: &str, took: Duration) {
         self.update(|suites| {
-            if let Some((digest, _)) = suites.get_mut(suite) {
-                FAILED.clone_into(digest);
-            }
+            let earlier = suites.get(suite).map(|(_, seconds)| *seconds);
+            let seconds = earlier.unwrap_or(took.as_secs());
+            suites.insert(suite.to_owned(), (FAILED.to_owned(), seconds));
         });
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 pub enum Outcome {
     Passed(Duration),
     PassedEarlier,
-    Failed,
+    Failed(Duration),
     /// Its packages or its image could not be had.
     NotPrepared,
     AllSkipped,
@@ -24,7 +24,7 @@ impl JobResult {
     /// `may_skip`: also if the lab's tests could not run.
     pub fn is_success(&self, may_skip: bool) -> bool {
         match self.outcome {
-            Outcome::Failed | Outcome::NotPrepared => false,
+            Outcome::Failed(_) | Outcome::NotPrepared => false,
             Outcome::AllSkipped => may_skip,
             Outcome::Passed(_) | Outcome::PassedEarlier => may_skip || self.without_lab == 0,
         }
@@ -34,7 +34,7 @@ impl JobResult {
         let mut text = match self.outcome {
             Outcome::Passed(took) => format!("passed in {} s", took.as_secs()),
             Outcome::PassedEarlier => "passed earlier, on the same product".to_owned(),
-            Outcome::Failed => "FAILED".to_owned(),
+            Outcome::Failed(_) => "FAILED".to_owned(),
             Outcome::NotPrepared => "FAILED to install what it needs".to_owned(),
             Outcome::AllSkipped => "not run".to_owned(),
         };

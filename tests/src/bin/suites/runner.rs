@@ -108,7 +108,7 @@ impl<'a> Runner<'a> {
                 println!("{variable} is set, so this run is not recorded.");
             }
             (None, Outcome::Passed(took)) if result.without_lab == 0 => self.record(job, *took)?,
-            (None, Outcome::Failed) => self.passes.revoke(&job.name),
+            (None, Outcome::Failed(took)) => self.passes.record_failure(&job.name, *took),
             _ => {}
         }
         self.results.push(result);
@@ -264,7 +264,7 @@ fn execute(job: &Job<'_>, tests: &[(&Suite, &Test)]) -> Result<Outcome> {
         if succeeds("scripts/test.sh", &arguments, Stdio::inherit())? {
             Outcome::Passed(began.elapsed())
         } else {
-            Outcome::Failed
+            Outcome::Failed(began.elapsed())
         },
     )
 }
