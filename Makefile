@@ -24,8 +24,8 @@ PURE = model render engine report import
 check: ## Compile the pure crates and run their quick unit tests (CRATE=engine: only that one)
 	@scripts/cargo.sh test --quiet $(addprefix -p windlass-,$(or $(CRATE),$(PURE))) --lib -- $(addprefix --skip ,$(LONG))
 
-test: ## Run the quick tests, as root also in the lab (SUITE=name: that suite; FILTER=word: tests with that in their name)
-	@scripts/suites.sh test $(addprefix --suite ,$(SUITE)) $(FILTER)
+test: ## Run the quick tests, as root also in the lab (SUITE=name: that suite, with RESUME=1 what has not passed of it; FILTER=word: tests with that in their name)
+	@scripts/suites.sh $(if $(filter 1,$(RESUME)),resume,test) $(addprefix --suite ,$(SUITE)) $(FILTER)
 
 test-due: ## Run the suites whose inputs changed since they last passed
 	@scripts/suites.sh due

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds the tests, and starts the program that chooses among them (tests/src/bin/suites).
-#   suites.sh test|due|ci|release|all|list [ARGUMENT...]
+#   suites.sh test|resume|due|ci|release|all|list [ARGUMENT...]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-target}

@@ -337,6 +337,64 @@ fn a_release_must_show_every_component_within_its_time() -> Result<()> {
     Ok(())
 }
 
+const RESUME: &str = "suites resume --suite long";
+const BOTH: &[&str] = &["long", "other"];
+
+/// A project whose suite `long` has a second test, and the tests that resume after the first failed.
+fn resumable() -> Result<(Project, &'static [&'static str])> {
+    let project = Project::new()?;
+    let other = r#"#[test] fn quick_but_other() { ran("other") }"#;
+    project.write("worker/lib.rs", &format!("{TESTS}{other}"))?;
+    let junit = "[profile.default.junit]\npath = 'junit.xml'\n";
+    project.write(".config/nextest.toml", junit)?;
+    // Only nextest reports which tests have passed.
+    let has_nextest = project.runs("cargo nextest --version", &[])?.code == Some(0);
+    Ok((project, if has_nextest { &BOTH[..1] } else { BOTH }))
+}
+
+#[test]
+fn a_failed_suite_resumes_and_passes_on_the_sources_of_its_first_run() -> Result<()> {
+    let (project, rest) = resumable()?;
+    let fail = "touch long.log; suites test --suite long";
+    let mend = format!("rm long.log; {RESUME}");
+    project
+        .runs(RESUME, BOTH)?
+        .ended(0)
+        .names(&["nothing to resume"]);
+    let first = project.recorded("long");
+
+    project.runs(fail, BOTH)?.ended(1);
+    project.runs(RESUME, rest)?.ended(1);
+    assert_eq!(project.recorded("long").as_deref(), Some("failed"));
+    project.runs(&mend, rest)?.ended(0);
+    assert_eq!(project.recorded("long"), first);
+    project.runs(RESUME, BOTH)?.ended(0);
+
+    project.runs(fail, BOTH)?.ended(1);
+    project.write("worker/long.txt", "2")?;
+    project.runs(RESUME, rest)?.ended(1);
+    project.runs(&mend, rest)?.ended(0);
+    assert_eq!(project.recorded("long") == first, rest != BOTH);
+    Ok(())
+}
+
+#[test]
+fn a_narrowed_run_or_an_old_report_spares_no_test() -> Result<()> {
+    let (project, _) = resumable()?;
+    project.write("long.log", "")?;
+    project
+        .runs("WINDLASS_CASES=one suites test --suite long", BOTH)?
+        .ended(1);
+    project.runs(RESUME, BOTH)?.ended(1);
+
+    let real = project.read("scripts/test.sh");
+    project.script("scripts/test.sh", "false")?;
+    project.runs("suites test --suite long", &[])?.ended(1);
+    project.script("scripts/test.sh", &real)?;
+    project.runs(RESUME, BOTH)?.ended(1);
+    Ok(())
+}
+
 #[test]
 fn a_narrowed_run_is_not_recorded() -> Result<()> {
     let project = Project::new()?;

@@ -52,6 +52,7 @@ pub struct Suite {
 }
 
 /// What one call of the test runner runs.
+#[derive(Clone)]
 pub struct Job<'a> {
     pub name: String,
     pub tests: Vec<(&'a Suite, &'a Test)>,

@@ -4,6 +4,7 @@
 mod catalog;
 mod inventory;
 mod passes;
+mod progress;
 mod release;
 mod report;
 mod runner;
@@ -27,6 +28,11 @@ enum Command {
         #[arg(long)]
         suite: Vec<String>,
         filter: Vec<String>,
+    },
+    /// Run those tests of these failed suites that have not passed yet.
+    Resume {
+        #[arg(long, required = true)]
+        suite: Vec<String>,
     },
     /// Run the suites whose inputs changed since their last pass.
     Due,
@@ -92,6 +98,11 @@ fn run(command: Command) -> Result<bool> {
             runner.run(default)?;
         }
         Command::Test { suite, filter } => run_chosen(&mut runner, &jobs, &suite, &filter)?,
+        Command::Resume { suite } => {
+            for job in all_named(&jobs, &suite)? {
+                runner.resume(job)?;
+            }
+        }
         Command::Due => {
             for job in schedule::due(suites, &runner) {
                 runner.run_and_record(job)?;
@@ -104,7 +115,7 @@ fn run(command: Command) -> Result<bool> {
         }
         Command::Release => {
             for job in release.jobs(&jobs)? {
-                runner.resume(job)?;
+                runner.run_unless_passed(job)?;
             }
             let has_passed = runner.report(&[], false);
             if has_passed {
@@ -116,11 +127,15 @@ fn run(command: Command) -> Result<bool> {
             part: (index, count),
         } => {
             for job in jobs.iter().skip(index - 1).step_by(count) {
-                runner.resume(job)?;
+                runner.run_unless_passed(job)?;
             }
         }
     }
     Ok(runner.report(&jobs, may_skip))
+}
+
+fn all_named<'a, 'b>(jobs: &'a [Job<'b>], names: &[String]) -> Result<Vec<&'a Job<'b>>> {
+    names.iter().map(|name| Job::named(jobs, name)).collect()
 }
 
 fn run_chosen(
@@ -129,8 +144,7 @@ fn run_chosen(
     suites: &[String],
     filter: &[String],
 ) -> Result<()> {
-    let named = suites.iter().map(|name| Job::named(jobs, name));
-    let named: Vec<&Job<'_>> = named.collect::<Result<_>>()?;
+    let named = all_named(jobs, suites)?;
     if filter.is_empty() {
         named.iter().try_for_each(|job| runner.run_and_record(job))
     } else if named.is_empty() {

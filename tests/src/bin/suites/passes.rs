@@ -8,6 +8,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{Context as _, Result};
+use serde::{Deserialize, Serialize};
 
 /// Committed, so that a fresh clone knows which suites are due without a base commit.
 pub const LOCK: &str = "tests/suites.lock";
@@ -15,7 +16,7 @@ const HEADER: &str = "# Written by the test runner: suite, digests of its inputs
 const FAILED: &str = "failed";
 
 /// What a suite runs on.
-#[derive(PartialEq, Eq)]
+#[derive(PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digests {
     /// Of its inputs and its list of tests.
     pub inputs: String,

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::env;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context as _, Result};
 
 use crate::catalog::{Job, Kind, Suite};
 use crate::inventory::Test;
 use crate::passes::{LOCK, Passes};
+use crate::progress::Progress;
 use crate::release::Release;
 use crate::report::{self, JobResult, Outcome};
 use crate::sources::Sources;
@@ -77,7 +78,7 @@ impl<'a> Runner<'a> {
         job.kind == Kind::Suite && !job.is_on_demand() && !self.is_current(job)
     }
 
-    pub fn resume(&mut self, job: &Job<'_>) -> Result<()> {
+    pub fn run_unless_passed(&mut self, job: &Job<'_>) -> Result<()> {
         if !self.has_passed_on_this_product(job) || customization().is_some() {
             return self.run_and_record(job);
         }
@@ -102,14 +103,43 @@ impl<'a> Runner<'a> {
     }
 
     pub fn run_and_record(&mut self, job: &Job<'_>) -> Result<()> {
-        let result = self.result_of(job)?;
-        match (customization(), &result.outcome) {
+        self.run_rest(job, Progress::new(job.digests(self.sources)))
+    }
+
+    /// Runs the tests that have not passed since the suite last ran whole.
+    pub fn resume(&mut self, job: &Job<'_>) -> Result<()> {
+        let Some(progress) = Progress::read(job) else {
+            println!("{} has nothing to resume, so all its tests run.", job.name);
+            return self.run_and_record(job);
+        };
+        println!(
+            "Resuming {}. A pass counts for the sources of its first run.",
+            job.name
+        );
+        self.run_rest(job, progress)
+    }
+
+    fn run_rest(&mut self, job: &Job<'_>, mut progress: Progress) -> Result<()> {
+        let began = SystemTime::now();
+        let result = self.result_of(&progress.rest_of(job))?;
+        let saved = match (customization(), &result.outcome) {
             (Some(variable), _) => {
                 println!("{variable} is set, so this run is not recorded.");
+                Ok(())
             }
-            (None, Outcome::Passed(took)) if result.without_lab == 0 => self.record(job, *took)?,
-            (None, Outcome::Failed(took)) => self.passes.record_failure(&job.name, *took),
-            _ => {}
+            (None, Outcome::Passed(took)) if result.without_lab == 0 => {
+                self.record(job, &progress, *took)?;
+                Progress::forget(&job.name)
+            }
+            (None, Outcome::Failed(took)) => {
+                self.passes.record_failure(&job.name, *took);
+                progress.save_run(&job.name, began, *took)
+            }
+            _ => Ok(()),
+        };
+        // Tests also run in a checkout that is read-only.
+        if let Err(error) = saved {
+            eprintln!("warning: cannot note where {} resumes: {error}", job.name);
         }
         self.results.push(result);
         Ok(())
@@ -143,10 +173,10 @@ impl<'a> Runner<'a> {
     }
 
     /// Each suite is built as it starts, so after an edit it is unknown what has passed.
-    fn record(&mut self, job: &Job<'_>, took: Duration) -> Result<()> {
-        let digests = job.digests(self.sources);
-        if job.digests(&Sources::read()?) == digests {
-            self.passes.record(&job.name, &digests, took);
+    fn record(&mut self, job: &Job<'_>, earlier: &Progress, took: Duration) -> Result<()> {
+        if job.digests(&Sources::read()?) == job.digests(self.sources) {
+            self.passes
+                .record(&job.name, &earlier.digests, earlier.took + took);
         } else {
             println!(
                 "The product or the inputs of {} changed during the run, so its pass is not recorded.",
