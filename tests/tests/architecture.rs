@@ -206,13 +206,25 @@ fn only_the_command_line_parses_arguments_and_uses_the_terminal() {
     }
 }
 
+/// One test, because each test is a process of its own and would parse all sources again.
+#[test]
+fn the_sources_keep_their_rules() {
+    in_the_pure_crates_data_flows_one_way();
+    adapters_do_not_know_each_other();
+    only_the_edges_use_compat_modules();
+    no_files_need_each_other();
+    the_name_of_a_public_type_stands_for_one_thing();
+    the_pure_crates_depend_on_nothing_that_does_io();
+    disguises::only_its_decoder_knows_a_stored_form();
+    disguises::each_decoder_has_its_signs();
+}
+
 /// The top-level module that contains `module`, if it is an ordered one of these crates.
 fn top_module<'a>(module: &'a [String], crates: &[&str]) -> Option<&'a str> {
     let top = module.get(1)?.as_str();
     (crates.contains(&module[0].as_str()) && !UNORDERED.contains(&top)).then_some(top)
 }
 
-#[test]
 fn in_the_pure_crates_data_flows_one_way() {
     let sources = Sources::product();
     let uses = sources.uses();
@@ -237,7 +249,6 @@ fn in_the_pure_crates_data_flows_one_way() {
     assert!(broken.is_empty(), "{broken:#?}");
 }
 
-#[test]
 fn adapters_do_not_know_each_other() {
     let crates = ["adapters", "service"];
     let sources = Sources::product();
@@ -262,7 +273,6 @@ fn adapters_do_not_know_each_other() {
 }
 
 /// A `compat` module keeps released items that have a successor.
-#[test]
 fn only_the_edges_use_compat_modules() {
     let is_compat = |module: &[String]| module.iter().any(|name| name == "compat");
     let sources = Sources::product();
@@ -273,7 +283,6 @@ fn only_the_edges_use_compat_modules() {
 }
 
 /// This way a file can be read with those that it uses, and they without it.
-#[test]
 fn no_files_need_each_other() {
     let mut uses = Sources::product().uses();
     // A file that uses none of the rest is in no circle, and neither is one that none of the
@@ -300,7 +309,6 @@ fn no_files_need_each_other() {
 }
 
 /// This way a name is clear without looking up its import.
-#[test]
 fn the_name_of_a_public_type_stands_for_one_thing() {
     let mut types = Sources::product().public_types();
     types.retain(|_, files| files.len() > 1);
@@ -330,7 +338,6 @@ fn only_the_program_embeds_the_starter_and_the_manual() {
     assert_eq!(embedding, [root().join("worker/src/embedded_files.rs")]);
 }
 
-#[test]
 fn the_pure_crates_depend_on_nothing_that_does_io() {
     let banned = [
         "tokio", "git2", "reqwest", "openssh", "rusqlite", "tracing", "axum", "tempfile", "rand",

@@ -76,10 +76,13 @@ fn init_writes_the_starter_of_this_checkout() -> Result<()> {
     printed(dir.path(), &["init", "."])?;
     let starter = Path::new(env!("CARGO_MANIFEST_DIR")).join("repo-template/");
     // What `init` leaves out arrives by `component add`.
+    let mut names = Vec::new();
     for component in fs::read_dir(starter.join("components"))? {
-        let name = component?.file_name();
-        printed(dir.path(), &["component", "add", &name.to_string_lossy()])?;
+        names.push(component?.file_name().display().to_string());
     }
+    let mut add = vec!["component", "add"];
+    add.extend(names.iter().map(String::as_str));
+    printed(dir.path(), &add)?;
     let compared = Command::new("diff")
         .args(["-r", "--exclude=.origin"])
         .args([&starter, dir.path()])

@@ -84,8 +84,7 @@ fn leaks(file: &Module) -> Vec<(&'static str, &'static Sign)> {
         .collect()
 }
 
-#[test]
-fn only_its_decoder_knows_a_stored_form() {
+pub(super) fn only_its_decoder_knows_a_stored_form() {
     let mut found = Vec::new();
     for file in Sources::product().files() {
         for (data, sign) in leaks(file) {
@@ -96,8 +95,7 @@ fn only_its_decoder_knows_a_stored_form() {
 }
 
 /// Otherwise a rule would guard nothing after a rename.
-#[test]
-fn each_decoder_has_its_signs() {
+pub(super) fn each_decoder_has_its_signs() {
     for (_, sign, homes) in FORMS {
         for home in *homes {
             let file = Sources::product().files().find(|file| file.path == *home);
