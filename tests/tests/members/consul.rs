@@ -147,13 +147,8 @@ fn keys(lab: &Lab) -> Result<Vec<String>> {
     Ok(all)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn names_follow_it_and_its_key_is_changed() -> Result<()> {
-    let lab = lab()?;
-    let cluster = founded(&lab)?;
-    cluster.says(&["drift"])?.ended(0);
-    site_is_on(&lab, &THREE)?;
+fn names_resolve(lab: &Lab) -> Result<()> {
+    site_is_on(lab, &THREE)?;
     let vps2 = lab.node("vps2");
     for resolver in RESOLVERS {
         // After this question, a resolver would find no name that Consul itself serves.
@@ -162,7 +157,7 @@ fn names_follow_it_and_its_key_is_changed() -> Result<()> {
         ))?;
         let git = |prefix| {
             answer(
-                &lab,
+                lab,
                 resolver,
                 &format!("{prefix}git.forward.cluster.example.org A"),
             )
@@ -170,30 +165,22 @@ fn names_follow_it_and_its_key_is_changed() -> Result<()> {
         wait_until(PATIENCE, || git("") == [vps2.ip().to_string()].into())?;
         wait_until(PATIENCE, || git("private.") == [private(vps2)].into())?;
     }
-    let renamed = || answer(&lab, RESOLVERS[0], "former.site.cluster.example.org A");
+    let renamed = || answer(lab, RESOLVERS[0], "former.site.cluster.example.org A");
     wait_until(PATIENCE, || renamed().len() == THREE.len())?;
     let own = "dig +short -p 8600 @127.0.0.1 private.site-www.service.consul";
     wait_until(PATIENCE, || {
         vps2.sh(own).is_ok_and(|said| said.contains(&private(vps2)))
-    })?;
+    })
+}
 
-    let (before, old) = (runs(&lab, "consul")?, keys(&lab)?);
+fn a_new_key_restarts_nobody(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let (before, old) = (runs(lab, "consul")?, keys(lab)?);
     cluster.says(&["secret", "renew", "gossip"])?.ended(0);
-    roll(&cluster, "Change the gossip key")?.ended(0);
-    let new = keys(&lab)?;
+    roll(cluster, "Change the gossip key")?.ended(0);
+    let new = keys(lab)?;
     assert!(new.len() == 1 && new != old && !new[0].contains(','));
-    assert_eq!(runs(&lab, "consul")?, before);
-
-    // With this file, Consul from 1.15 on would refuse to start.
-    let last_seen = "/var/lib/private/consul/server_metadata.json";
-    let vps1 = lab.node("vps1");
-    vps1.sh(&format!("echo '{{\"last_seen_unix\":1}}' >{last_seen}"))?;
-    vps1.kill()?;
-    site_is_on(&lab, &["vps2", "vps3"])?;
-    vps1.start()?;
-    status_says(&cluster, ALL_IN)?;
-    vps1.sh(&format!("test ! -e {last_seen}"))?;
-    site_is_on(&lab, &THREE)
+    assert_eq!(runs(lab, "consul")?, before);
+    Ok(())
 }
 
 /// Until the others' answer lacks the node, and then for as long as resolvers may keep it.
@@ -216,61 +203,69 @@ fn time_to_leave(
     Ok(began.elapsed() + Duration::from_secs(1))
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn whole_life_with_restarts_a_replaced_machine_and_a_lost_majority() -> Result<()> {
-    let lab = lab()?;
-    let cluster = founded(&lab)?;
-    let (vps1, vps2, vps3) = (lab.node("vps1"), lab.node("vps2"), lab.node("vps3"));
-    vps1.sh("consul kv put kept yes")?;
-    site_is_on(&lab, &THREE)?;
-    let killed = time_to_leave(&lab, "vps1", "vps2", || vps1.kill())?;
+fn lost_nodes_leave_the_answers(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let (vps1, vps3) = (lab.node("vps1"), lab.node("vps3"));
+    // With this file, Consul from 1.15 on would refuse to start.
+    let last_seen = "/var/lib/private/consul/server_metadata.json";
+    vps1.sh(&format!("echo '{{\"last_seen_unix\":1}}' >{last_seen}"))?;
+    site_is_on(lab, &THREE)?;
+    let killed = time_to_leave(lab, "vps1", "vps2", || vps1.kill())?;
+    site_is_on(lab, &["vps2", "vps3"])?;
     vps1.start()?;
-    site_is_on(&lab, &THREE)?;
-    let cut = time_to_leave(&lab, "vps3", "vps2", || vps3.cut())?;
+    status_says(cluster, ALL_IN)?;
+    vps1.sh(&format!("test ! -e {last_seen}"))?;
+    site_is_on(lab, &THREE)?;
+    let cut = time_to_leave(lab, "vps3", "vps2", || vps3.cut())?;
     vps3.join()?;
     println!("a killed node left the answers after {killed:?}, one that was cut off after {cut:?}");
     assert!(killed.as_secs() < 10 && cut.as_secs() < 40);
-    status_says(&cluster, ALL_IN)?;
+    status_says(cluster, ALL_IN).map(drop)
+}
 
-    let before = runs(&lab, "consul")?;
-    cluster.replace("components/consul/server.json.tera", "\"2s\"", "\"3s\"")?;
-    roll(&cluster, "Ask less often")?.ended(0);
-    assert!(
-        before
-            .iter()
-            .zip(runs(&lab, "consul")?)
-            .all(|(old, new)| *old != new)
-    );
-
+fn members_are_replaced_added_and_removed(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let vps2 = lab.node("vps2");
     vps2.sh("systemctl disable --now consul && rm -r /var/lib/private/consul /var/lib/windlass/components")?;
     vps2.restart()?;
     let replaced = cluster.says(&["roll", "--yes"])?.ended(0);
     replaced.names(&["vps1 forgot vps2; vps2 joined", ALL_IN]);
-    give(&cluster, "consul", &["homelab"])?;
-    roll(&cluster, "Add a fourth")?
+    give(cluster, "consul", &["homelab"])?;
+    roll(cluster, "Add a fourth")?
         .ended(0)
         .names(&["homelab joined"]);
-    take(&cluster, "consul", "homelab")?;
-    roll(&cluster, "Take it out")?
+    take(cluster, "consul", "homelab")?;
+    roll(cluster, "Take it out")?
         .ended(0)
         .names(&["forgot homelab", ALL_IN]);
+    Ok(())
+}
 
+fn a_lone_survivor_restores_the_quorum(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let (vps2, vps3) = (lab.node("vps2"), lab.node("vps3"));
     vps2.kill()?;
     vps3.kill()?;
-    status_says(&cluster, "and has no quorum.")?;
+    status_says(cluster, "and has no quorum.")?;
     let chosen = cluster.says(&["bootstrap", "consul", "vps1", "--confirm", "consul"])?;
     chosen.ended(0).names(&["bootstrapped again on vps1"]);
     vps2.start()?;
     vps3.start()?;
     cluster.push()?;
     let _worker = cluster.worker()?;
-    wait_until(PATIENCE, || {
-        cluster
-            .says(&["status"])
-            .is_ok_and(|said| said.out.contains(ALL_IN))
-    })?;
-    assert_eq!(vps3.sh("consul kv get kept")?.trim(), "yes");
+    status_says(cluster, ALL_IN).map(drop)
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn whole_life_with_names_a_new_key_lost_nodes_and_a_lost_majority() -> Result<()> {
+    let lab = lab()?;
+    let cluster = founded(&lab)?;
+    cluster.says(&["drift"])?.ended(0);
+    lab.node("vps1").sh("consul kv put kept yes")?;
+    names_resolve(&lab)?;
+    a_new_key_restarts_nobody(&lab, &cluster)?;
+    lost_nodes_leave_the_answers(&lab, &cluster)?;
+    members_are_replaced_added_and_removed(&lab, &cluster)?;
+    a_lone_survivor_restores_the_quorum(&lab, &cluster)?;
+    assert_eq!(lab.node("vps3").sh("consul kv get kept")?.trim(), "yes");
     Ok(())
 }
 

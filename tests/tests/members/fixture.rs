@@ -14,10 +14,15 @@ pub const THREE: [&str; 3] = ["vps1", "vps2", "vps3"];
 pub const PATIENCE: Duration = Duration::from_secs(300);
 
 pub fn lab() -> Result<Lab> {
+    members_lab(&["vps1", "vps2", "vps3", "homelab"])
+}
+
+/// Machines with MariaDB, Unbound and Consul's program.
+pub fn members_lab(names: &[&str]) -> Result<Lab> {
     Lab::boot(&LabSpec {
         base: Base::Members,
         disk: Disk::Memory { mib: 2048 },
-        ..LabSpec::default()
+        ..LabSpec::only(names)
     })
 }
 

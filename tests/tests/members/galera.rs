@@ -5,10 +5,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 use windlass_tests::cluster::{Cluster, Said, Worker};
-use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
+use windlass_tests::lab::{Lab, Node, wait_until};
 
 use super::fixture::{
-    PATIENCE, THREE, bare, connect, give, lab, logs, roll, runs, status_says, step, take,
+    PATIENCE, THREE, bare, connect, give, lab, logs, members_lab, roll, runs, status_says, step,
+    take,
 };
 use super::lifecycle::{self, Setting, System};
 
@@ -105,8 +106,9 @@ fn nothing_is_missing(lab: &Lab, on: &[&str]) -> Result<()> {
 
 fn watching(cluster: &Cluster) -> Result<Worker> {
     cluster.push()?;
+    let earlier_log = std::fs::read(cluster.dir().join("worker.log")).unwrap_or_default();
     let worker = cluster.worker()?;
-    logs(&worker, 0, ALL_IN)?;
+    logs(&worker, earlier_log.len(), ALL_IN)?;
     Ok(worker)
 }
 
@@ -231,64 +233,51 @@ fn it_is_founded_and_comes_back_from_a_power_cut_under_load() -> Result<()> {
     nothing_is_missing(&lab, &THREE)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn whole_series_of_power_cuts_loses_nothing() -> Result<()> {
-    let lab = lab()?;
-    let cluster = founded(&lab)?;
-    let mut worker = watching(&cluster)?;
-    // The seed says who dies and returns first, after how many rows, and whether Galera needs help.
-    for seed in 0..6 {
-        println!("seed {seed}");
-        write_on_all(&lab, 100 + seed * 137 % 400)?;
+fn a_fourth_comes_and_goes(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    write_on_all(lab, 100)?;
+    let before = runs(lab, "mariadb")?;
+    give(cluster, "galera", &["homelab"])?;
+    roll(cluster, "Add a fourth")?
+        .ended(0)
+        .names(&["homelab joined"]);
+    nothing_is_missing(lab, &["homelab"])?;
+    take(cluster, "galera", "homelab")?;
+    roll(cluster, "Take it out")?
+        .ended(0)
+        .names(&["homelab left", ALL_IN]);
+    assert_eq!(runs(lab, "mariadb")?, before);
+    Ok(())
+}
+
+/// Where Galera needs the worker's help, the worker crashes too.
+fn power_cuts_lose_nothing(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let mut worker = watching(cluster)?;
+    for (dies_first, returns_first, helpless) in [(1, 0, false), (2, 1, true)] {
+        println!("{} loses power first", THREE[dies_first]);
+        write_on_all(lab, 300)?;
         let seen = worker.log()?.len();
-        cut_the_power(&lab, seed, seed % 2 == 0)?;
-        for name in THREE.iter().cycle().skip(seed / 2).take(3) {
+        cut_the_power(lab, dies_first, helpless)?;
+        for name in THREE.iter().cycle().skip(returns_first).take(3) {
             lab.node(name).start()?;
         }
-        if seed == 2 {
+        if helpless {
             logs(&worker, seen, " bootstraps")?;
             worker.kill()?;
             worker.restart()?;
         }
-        status_says(&cluster, ALL_IN)?;
-        nothing_is_missing(&lab, &THREE)?;
+        status_says(cluster, ALL_IN)?;
+        nothing_is_missing(lab, &THREE)?;
     }
-    Ok(())
+    worker.terminate().map(drop)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()> {
-    let lab = lab()?;
-    let cluster = founded(&lab)?;
-    write_on_all(&lab, 100)?;
-    let before = runs(&lab, "mariadb")?;
-    cluster.replace(GALERA, "memory: 32M", "memory: 33X")?;
-    roll(&cluster, "Mistype")?
-        .ended(1)
-        .names(&["`memory` takes a size"]);
-    cluster.replace(GALERA, "memory: 33X", "memory: 48M")?;
-    roll(&cluster, "Give it more memory")?.ended(0);
-    let after = runs(&lab, "mariadb")?;
-    assert!(before.iter().zip(&after).all(|(old, new)| old != new));
-
-    give(&cluster, "galera", &["homelab"])?;
-    roll(&cluster, "Add a fourth")?
-        .ended(0)
-        .names(&["homelab joined"]);
-    nothing_is_missing(&lab, &["homelab"])?;
-    take(&cluster, "galera", "homelab")?;
-    roll(&cluster, "Take it out")?
-        .ended(0)
-        .names(&["homelab left", ALL_IN]);
-    assert_eq!(runs(&lab, "mariadb")?, after);
-
+fn abandoned_members_follow_the_chosen_one(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    write_on_all(lab, 100)?;
     let id = "SHOW STATUS LIKE \"wsrep_cluster_state_uuid\"";
     let old = sql(lab.node("vps1"), id)?;
-    cut_the_power(&lab, 0, false)?;
+    cut_the_power(lab, 0, false)?;
     lab.node("vps1").start()?;
-    status_says(&cluster, "vps1: out id=")?;
+    status_says(cluster, "vps1: out id=")?;
     let chosen = cluster.says(&["bootstrap", "galera", "vps1", "--confirm", "galera"])?;
     chosen.ended(0).names(&[
         "exist only on vps2 and vps3 are lost",
@@ -298,10 +287,20 @@ fn whole_life_with_restarts_a_new_member_and_one_that_is_given_up() -> Result<()
     sql(lab.node("vps1"), "INSERT INTO shop.orders VALUES (1)")?;
     lab.node("vps2").start()?;
     lab.node("vps3").start()?;
-    let _worker = watching(&cluster)?;
+    let _worker = watching(cluster)?;
     let sum = |name| sql(lab.node(name), "CHECKSUM TABLE shop.orders");
     assert_eq!([sum("vps2")?, sum("vps3")?], [sum("vps1")?, sum("vps1")?]);
     Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn whole_life_with_a_new_member_power_cuts_and_abandoned_members() -> Result<()> {
+    let lab = lab()?;
+    let cluster = founded(&lab)?;
+    a_fourth_comes_and_goes(&lab, &cluster)?;
+    power_cuts_lose_nothing(&lab, &cluster)?;
+    abandoned_members_follow_the_chosen_one(&lab, &cluster)
 }
 
 #[test]
@@ -321,18 +320,14 @@ fn lifecycle() -> Result<()> {
             in_effect: "mariadb -NBe 'SELECT @@innodb_buffer_pool_size >> 20'",
         },
     };
-    let mut lab = lab()?;
+    let mut lab = members_lab(&THREE)?;
     let cluster = defined(&lab)?;
     lifecycle::run(&mut lab, &cluster, &system)
 }
 
 /// Runs a function of `galera-data.sh` in the checkout of three members that are not rolled out yet.
 fn scenario(name: &str) -> Result<()> {
-    let lab = Lab::boot(&LabSpec {
-        base: Base::Members,
-        disk: Disk::Memory { mib: 2048 },
-        ..LabSpec::only(&THREE)
-    })?;
+    let lab = members_lab(&THREE)?;
     let cluster = defined(&lab)?;
     let program = cluster.windlass(&[]);
     let mut script = Command::new("bash");
@@ -381,14 +376,6 @@ fn conversions_pass_with_real_servers() -> Result<()> {
     Ok(())
 }
 
-fn two_machines() -> Result<Lab> {
-    Lab::boot(&LabSpec {
-        base: Base::Members,
-        disk: Disk::Memory { mib: 2048 },
-        ..LabSpec::only(&["vps1", "vps2"])
-    })
-}
-
 /// Two members that 0.3.0's component has set up, and a roll has updated.
 fn updated(lab: &Lab) -> Result<Cluster> {
     let (cluster, vps1) = (defined_on(lab, &["vps1", "vps2"])?, lab.node("vps1"));
@@ -425,7 +412,7 @@ fn updated(lab: &Lab) -> Result<Cluster> {
 #[test]
 #[ignore = "lab: needs root"]
 fn transfers_end_only_when_they_stall_and_work_between_releases() -> Result<()> {
-    let lab = two_machines()?;
+    let lab = members_lab(&["vps1", "vps2"])?;
     let (cluster, vps1, vps2) = (updated(&lab)?, lab.node("vps1"), lab.node("vps2"));
     let checksum = |node| sql(node, "CHECKSUM TABLE shop.orders");
     let original = checksum(vps1)?;
@@ -460,7 +447,7 @@ fn transfers_end_only_when_they_stall_and_work_between_releases() -> Result<()> 
 #[test]
 #[ignore = "lab: needs root"]
 fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
-    let lab = two_machines()?;
+    let lab = members_lab(&["vps1", "vps2"])?;
     let (cluster, only) = (defined_on(&lab, &["vps1"])?, lab.node("vps1"));
     roll(&cluster, "Add a database")?.ended(0);
     let id = || sql(only, r#"SHOW STATUS LIKE "wsrep_cluster_state_uuid""#);

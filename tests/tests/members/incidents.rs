@@ -5,9 +5,9 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use windlass_tests::cluster::Cluster;
-use windlass_tests::lab::{Base, Disk, Lab, LabSpec};
+use windlass_tests::lab::{Lab, LabSpec};
 
-use super::fixture::{THREE, bare, connect, give};
+use super::fixture::{THREE, bare, connect, give, members_lab};
 use super::on_call::Act::{On, With};
 use super::on_call::{Incident, OnCall};
 
@@ -358,18 +358,6 @@ fn of_one_node() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn of_sites() -> Result<()> {
-    with_two_edges(OF_SITES)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn of_dns() -> Result<()> {
-    with_two_edges(OF_DNS)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
 fn of_addresses() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1", "vps2", "homelab"]))?;
     let cluster = starter(&lab)?;
@@ -420,7 +408,9 @@ fn starter(lab: &Lab) -> Result<Cluster> {
     Ok(cluster)
 }
 
-fn with_two_edges(incidents: &[Incident]) -> Result<()> {
+#[test]
+#[ignore = "lab: needs root"]
+fn whole_series_of_sites_and_dns() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1", "vps2", "homelab"]))?;
     let cluster = starter(&lab)?;
     cluster.write_site("api", 8082)?;
@@ -431,15 +421,11 @@ fn with_two_edges(incidents: &[Incident]) -> Result<()> {
     )?;
     let mut on_call = OnCall::start(&lab, &cluster, "5s")?;
     on_call.rolls_quietly("Add two sites", "All healthy: 3 nodes, 2 sites")?;
-    on_call.handles(incidents)
+    on_call.handles(OF_SITES.iter().chain(OF_DNS))
 }
 
 fn database(further: &[&str]) -> Result<(Lab, Cluster)> {
-    let lab = Lab::boot(&LabSpec {
-        base: Base::Members,
-        disk: Disk::Memory { mib: 2048 },
-        ..LabSpec::only(&THREE)
-    })?;
+    let lab = members_lab(&THREE)?;
     let components = ["base", "firewall", "netfilter", "wireguard", "galera"];
     let mut cluster = bare(&lab, &[&components[..], further].concat())?;
     connect(&mut cluster, &lab)?;
@@ -475,22 +461,12 @@ fn of_the_mesh() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn of_members() -> Result<()> {
+fn whole_series_of_members_and_data() -> Result<()> {
     let (lab, cluster) = database(&[])?;
     cluster.says(&["secret", "make"])?.ended(0);
     let mut on_call = OnCall::start(&lab, &cluster, DATABASE_SWEEP)?;
     on_call.rolls_quietly("Bootstrap", HEALTHY)?;
-    on_call.handles(OF_MEMBERS)?;
     cluster.replace(GALERA, "memory: 32M", "memory: 40M")?;
-    on_call.rolls_quietly("Restart every member", HEALTHY)
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn of_data() -> Result<()> {
-    let (lab, cluster) = database(&[])?;
-    cluster.says(&["secret", "make"])?.ended(0);
-    let mut on_call = OnCall::start(&lab, &cluster, DATABASE_SWEEP)?;
-    on_call.rolls_quietly("Bootstrap", HEALTHY)?;
-    on_call.handles(OF_DATA)
+    on_call.rolls_quietly("Restart every member", HEALTHY)?;
+    on_call.handles(OF_MEMBERS.iter().chain(OF_DATA))
 }

@@ -145,7 +145,10 @@ impl<'a> OnCall<'a> {
     }
 
     /// Goes on after an incident that fails, and reports them all.
-    pub fn handles(&mut self, incidents: &[Incident]) -> Result<()> {
+    pub fn handles(
+        &mut self,
+        incidents: impl IntoIterator<Item = &'static Incident>,
+    ) -> Result<()> {
         let mut failed = Vec::new();
         for incident in incidents {
             let start = Instant::now();

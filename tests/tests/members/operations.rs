@@ -2,9 +2,9 @@
 
 use anyhow::Result;
 use windlass_tests::cluster::Cluster;
-use windlass_tests::lab::{Base, Disk, Lab, LabSpec};
+use windlass_tests::lab::{Base, Lab, LabSpec};
 
-use super::fixture::{THREE, roll, runs};
+use super::fixture::{THREE, members_lab, roll, runs};
 use super::galera::{founded, sql};
 
 #[test]
@@ -61,11 +61,7 @@ fn plans_drift_and_rollbacks_name_the_real_change() -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn a_database_member_fails_with_its_cause_and_is_resynced() -> Result<()> {
-    let lab = Lab::boot(&LabSpec {
-        base: Base::Members,
-        disk: Disk::Memory { mib: 2048 },
-        ..LabSpec::only(&THREE)
-    })?;
+    let lab = members_lab(&THREE)?;
     let cluster = founded(&lab)?;
     let [vps1, vps2, vps3] = THREE.map(|name| lab.node(name));
     sql(vps1, "INSERT INTO shop.orders VALUES (1)")?;
