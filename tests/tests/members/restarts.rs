@@ -20,6 +20,22 @@ fn restarts(unit: &str) -> bool {
     )
 }
 
+/// A drop-in has no command, or first clears that of Debian's unit.
+fn is_drop_in(section: &str) -> bool {
+    !section.contains("ExecStart=") || section.contains("ExecStart=\n")
+}
+
+/// The names in `units: [a, { name: b, when: c }]`.
+fn units(definition: &str) -> Vec<&str> {
+    definition
+        .lines()
+        .filter_map(|line| line.strip_prefix("units: [")?.strip_suffix(']'))
+        .flat_map(|list| list.split(", "))
+        .map(|item| item.trim_start_matches("{ name: "))
+        .filter(|item| !item.starts_with("when: "))
+        .collect()
+}
+
 /// The `[Service]` sections in a component's files.
 fn sections(folder: &Path) -> Result<Vec<String>> {
     let mut sections = Vec::new();
@@ -48,13 +64,12 @@ fn every_unit_has_a_restart_policy() -> Result<()> {
             }
         }
         let definition = fs::read_to_string(folder.join("component.yaml"))?;
-        let list = definition
-            .lines()
-            .find_map(|line| line.strip_prefix("units: [")?.strip_suffix(']'));
-        for unit in list.into_iter().flat_map(|list| list.split(", ")) {
+        for unit in units(&definition) {
             let path = format!("/etc/systemd/system/{unit}.service");
             let is_set = if definition.contains(&format!("{path}.d/")) {
-                sections.iter().any(|section| restarts(section))
+                sections
+                    .iter()
+                    .any(|section| is_drop_in(section) && restarts(section))
             } else {
                 definition.contains(&path) || unit.ends_with(".timer") || unit.ends_with(".socket")
             };
