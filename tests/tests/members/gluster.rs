@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use windlass_tests::cluster::Cluster;
-use windlass_tests::lab::Lab;
+use windlass_tests::lab::{Lab, Node};
 
 use super::fixture::{
     THREE, add, bare, connect, give, private, roll, runs, stack_lab, status_says, step, take,
@@ -123,30 +123,32 @@ fn a_restart_waits_while_healing_makes_progress() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn an_interrupted_join_is_repeated() -> Result<()> {
+fn faults_in_a_join_in_processes_and_in_a_majority() -> Result<()> {
     let lab = stack_lab(&THREE)?;
-    let (vps1, vps3) = (lab.node("vps1"), lab.node("vps3"));
     let cluster = defined(&lab, &["vps1", "vps2"])?;
     roll(&cluster, "Add a volume")?.ended(0);
+    an_interrupted_join_is_repeated(&lab, &cluster)?;
+    crashes_are_repaired(lab.node("vps1"))?;
+    a_minority_writes_nothing(&lab, &cluster)
+}
+
+fn an_interrupted_join_is_repeated(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let (vps1, vps3) = (lab.node("vps1"), lab.node("vps3"));
     vps1.sh("echo 1 >/srv/shared/first")?;
 
     vps3.sh(INTERRUPT_JOIN)?;
-    give(&cluster, "gluster", &["vps3"])?;
-    roll(&cluster, "Grow")?;
+    give(cluster, "gluster", &["vps3"])?;
+    roll(cluster, "Grow")?;
     vps3.sh("test -e /root/interrupted")?;
     cluster.says(&["roll", "--yes"])?.ended(0);
     vps1.sh("gluster volume info shared | grep 'self-heal-daemon: on'")?;
     eventually(vps3, "grep 1 /srv/brick/shared/first")?;
-    vps3.sh("echo 2 >/srv/shared/second").map(drop)
+    vps3.sh("echo 2 >/srv/shared/second")?;
+    eventually(vps1, "windlass-gluster healed")?;
+    status_says(cluster, ALL_IN).map(drop)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn crashes_are_repaired_and_a_minority_writes_nothing() -> Result<()> {
-    let lab = stack_lab(&THREE)?;
-    let vps1 = lab.node("vps1");
-    let cluster = defined(&lab, &THREE)?;
-    roll(&cluster, "Add a volume")?.ended(0).names(&[ALL_IN]);
+fn crashes_are_repaired(vps1: &Node) -> Result<()> {
     vps1.sh("mkdir /srv/shared/files && echo 1 >/srv/shared/files/first")?;
     vps1.sh(&format!(
         "systemctl enable --now docker && {IMAGE} && {CONTAINER}"
@@ -160,8 +162,11 @@ fn crashes_are_repaired_and_a_minority_writes_nothing() -> Result<()> {
 
     vps1.sh("kill -KILL $(cat /run/gluster/vols/shared/*-shared.pid)")?;
     eventually(vps1, "windlass-gluster watch online | grep offline")?;
-    eventually(vps1, "windlass-gluster online && windlass-gluster healed")?;
+    eventually(vps1, "windlass-gluster online && windlass-gluster healed")
+}
 
+fn a_minority_writes_nothing(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let vps1 = lab.node("vps1");
     lab.node("vps2").kill()?;
     // It is sent before glusterd has noticed the loss, and must not keep the volume locked.
     vps1.sh("timeout 60 gluster volume status shared; gluster volume status shared")?;
@@ -170,7 +175,7 @@ fn crashes_are_repaired_and_a_minority_writes_nothing() -> Result<()> {
     ensure!(written.is_err(), "one brick of three accepted a write");
     vps1.restart()?;
     eventually(vps1, "systemctl is-active docker")?;
-    status_says(&cluster, "all bricks are online")?.names(&["/srv/shared is mounted"]);
+    status_says(cluster, "all bricks are online")?.names(&["/srv/shared is mounted"]);
     lab.node("vps2").start()?;
     eventually(vps1, "echo 3 >/srv/shared/files/second")
 }

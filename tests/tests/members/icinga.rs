@@ -29,13 +29,12 @@ const VARS: &str = r#"components:
 const SLOW: &str = "name: slow\non: { nodes: [vps1] }\nfiles: [{ path: /etc/slow, content: x }]
 apply: [{ run: 'until [ -e /run/seen ]; do sleep 0.2; done', timeout: 4m }]\n";
 
-fn monitored(lab: &Lab, roles: &[&str]) -> Result<Cluster> {
+fn monitored(lab: &Lab) -> Result<Cluster> {
     let mut cluster = Cluster::make(lab)?;
     add(&cluster, &["icinga2", "gluster"])?;
     connect(&mut cluster, lab)?;
     give(&cluster, "monitor", &["homelab"])?;
-    give(&cluster, "monitored", &["vps1"])?;
-    for role in roles {
+    for role in ["monitored", "galera", "gluster"] {
         give(&cluster, role, &["vps1"])?;
     }
     cluster.append("cluster.yaml", VARS)?;
@@ -75,15 +74,22 @@ fn all_ok(lab: &Lab) -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn each_kind_of_check_notices_its_fault() -> Result<()> {
+fn checks_notice_faults_and_rolls_go_on() -> Result<()> {
     let lab = stack_lab(&["homelab", "vps1"])?;
-    let cluster = monitored(&lab, &["galera", "gluster"])?;
+    let cluster = monitored(&lab)?;
     cluster
         .says(&["run", "icinga2", "checks"])?
         .ended(0)
         .names(&["vps1/galera: replication: Primary, Synced, 1 of 1 members"])
         .hides("unwanted");
+    a_turn_is_a_downtime(&lab, &cluster)?;
+    problems_and_recoveries_are_notified(&lab, &cluster)?;
+    a_broken_monitor_stops_no_roll(&lab, &cluster)?;
+    each_kind_of_check_notices_its_fault(&lab, &cluster)
+}
 
+/// Ends with vps1 dead.
+fn each_kind_of_check_notices_its_fault(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let vps1 = lab.node("vps1");
     vps1.sh("systemctl stop haproxy mariadb glusterd windlass-gluster-repair
          systemd-run socat TCP-LISTEN:3306,fork,reuseaddr /dev/null
@@ -92,7 +98,7 @@ fn each_kind_of_check_notices_its_fault() -> Result<()> {
     lab.node("homelab")
         .sh("sed -i '/^www .* A /s/[0-9]*$/99/' /etc/bind/zones/*.db && systemctl restart named")?;
     shows(
-        &lab,
+        lab,
         &[
             "^CRITICAL vps1/haproxy: https://www",
             "^CRITICAL vps1/services: .*haproxy.service is inactive",
@@ -108,30 +114,22 @@ fn each_kind_of_check_notices_its_fault() -> Result<()> {
 
     vps1.kill()?;
     shows(
-        &lab,
+        lab,
         &["^UNKNOWN +vps1/port 4567 is closed", "^UNKNOWN +vps1/flag"],
     )?;
-    notified(&lab, &["PROBLEM vps1/node DOWN"])?;
+    notified(lab, &["PROBLEM vps1/node DOWN"])?;
     lab.node("homelab")
         .sh("! sed -n '/node DOWN/,$p' /tmp/notifications | grep 'vps1/.*UNKNOWN'")
         .map(drop)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn a_turn_is_a_downtime_and_a_broken_monitor_stops_no_roll() -> Result<()> {
-    let lab = stack_lab(&["homelab", "vps1"])?;
+fn a_turn_is_a_downtime(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let (monitor, vps1) = (lab.node("homelab"), lab.node("vps1"));
-    let cluster = monitored(&lab, &[])?;
-    let test = ["run", "icinga2", "test-notification"];
-    cluster.says(&test)?.ended(0).hides("swordfish");
-    notified(&lab, &["CUSTOM homelab/test OK swordfish"])?;
-
     cluster.write("components/slow/component.yaml", SLOW)?;
     cluster.commit("Take a while")?;
     let turn = cluster.until_turn(vps1)?;
     shows(
-        &lab,
+        lab,
         &[
             r"vps1/node \(in downtime\)",
             r"vps1/flag \(in downtime\)",
@@ -142,34 +140,48 @@ fn a_turn_is_a_downtime_and_a_broken_monitor_stops_no_roll() -> Result<()> {
     vps1.sh("touch /run/seen")?;
     turn.finish()?.ended(0);
     ensure!(!monitor.sh("windlass-icinga checks")?.contains("downtime"));
+    Ok(())
+}
+
+fn problems_and_recoveries_are_notified(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let (monitor, vps1) = (lab.node("homelab"), lab.node("vps1"));
+    let test = ["run", "icinga2", "test-notification"];
+    cluster.says(&test)?.ended(0).hides("swordfish");
+    notified(lab, &["CUSTOM homelab/test OK swordfish"])?;
 
     monitor.sh("rm -f /tmp/notifications && systemctl kill --signal=KILL icinga2")?;
     vps1.sh("touch /run/flag")?;
-    notified(&lab, &["PROBLEM vps1/flag CRITICAL"])?;
+    notified(lab, &["PROBLEM vps1/flag CRITICAL"])?;
     vps1.sh("rm /run/flag")?;
-    notified(&lab, &["RECOVERY vps1/flag OK"])?;
+    notified(lab, &["RECOVERY vps1/flag OK"])?;
 
     vps1.sh("systemctl stop windlass-icinga-agent")?;
-    notified(&lab, &["PROBLEM vps1/agent UNKNOWN"])?;
-    shows(&lab, &["^UNKNOWN +vps1/flag"])?;
+    notified(lab, &["PROBLEM vps1/agent UNKNOWN"])?;
+    shows(lab, &["^UNKNOWN +vps1/flag"])?;
     vps1.sh("systemctl start windlass-icinga-agent")?;
-    notified(&lab, &["RECOVERY vps1/agent OK"])?;
+    notified(lab, &["RECOVERY vps1/agent OK"])?;
     monitor.sh("! grep 'vps1/flag UNKNOWN' /tmp/notifications")?;
 
     // Another key is refused, even with the node's name.
     vps1.sh("cd /tmp && windlass-icinga-agent test homelab
          openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=vps1 -keyout key -out crt && cat key crt >pem
          unshare -m sh -ec 'mount --bind pem /etc/windlass/icinga2-agent/node.pem; ! windlass-icinga-agent test homelab'")?;
+    Ok(())
+}
 
+fn a_broken_monitor_stops_no_roll(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let (monitor, vps1) = (lab.node("homelab"), lab.node("vps1"));
     let (good, bad) = (r#"config: """#, r#"config: 'object Hots "nas" { }'"#);
     cluster.replace("cluster.yaml", good, bad)?;
-    let refused = roll(&cluster, "Mistype a host")?.names(&["Hots"]);
+    let refused = roll(cluster, "Mistype a host")?.names(&["Hots"]);
     ensure!(refused.code != Some(0), "{refused}");
     monitor.sh("! grep Hots /etc/windlass/icinga2/local.conf")?;
     cluster.replace("cluster.yaml", bad, good)?;
 
     monitor.sh("systemctl stop icinga2")?;
     cluster.replace("components/slow/component.yaml", "content: x", "content: z")?;
-    roll(&cluster, "Change a file")?.ended(0);
-    vps1.sh("grep z /etc/slow").map(drop)
+    roll(cluster, "Change a file")?.ended(0);
+    vps1.sh("grep z /etc/slow")?;
+    monitor.sh("rm /tmp/notifications && systemctl start icinga2")?;
+    all_ok(lab)
 }

@@ -4,7 +4,7 @@ use anyhow::Result;
 use windlass_tests::cluster::{Cluster, bare};
 use windlass_tests::lab::{Disk, Lab, LabSpec, Node};
 
-use super::fixture::{THREE, add, connect, give, roll, status_says};
+use super::fixture::{THREE, add, connect, give, status_says};
 use super::lifecycle::{self, Setting, System};
 
 /// Reading acknowledges nothing, so the messages return to the queue.
@@ -59,26 +59,23 @@ fn defined() -> Result<(Lab, Cluster)> {
     Ok((lab, cluster))
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn a_member_that_starts_before_the_mesh_rejoins() -> Result<()> {
-    let (lab, cluster) = defined()?;
-    lab.nodes().iter().try_for_each(provision)?;
-    roll(&cluster, "Add a broker")?.ended(0);
+fn a_member_that_starts_before_the_mesh_rejoins(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let late = lab.node("vps1");
     let until = |condition: &str| {
         late.sh(&format!(
             "timeout 180 sh -c 'until {condition}; do sleep 2; done' || {{ journalctl -n 80 >&2; false; }}"
         ))
     };
-    late.sh("systemctl stop rabbitmq-server")?;
+    let since = late.sh("systemctl stop rabbitmq-server && date +%s")?;
     late.cut()?;
     late.sh("systemctl start --no-block rabbitmq-server")?;
-    until("journalctl -u rabbitmq-server | grep -q timeout_waiting_for_tables")?;
+    until(&format!(
+        "journalctl --since=@{since} -u rabbitmq-server | grep -q timeout_waiting_for_tables"
+    ))?;
     late.join()?;
     // Unaided, it would wait for another 270 seconds at least.
     until("systemctl is-active --quiet rabbitmq-server")?;
-    status_says(&cluster, "rabbitmq is up on vps1, vps2 and vps3.").map(drop)
+    status_says(cluster, "rabbitmq is up on vps1, vps2 and vps3.").map(drop)
 }
 
 #[test]
@@ -91,5 +88,5 @@ fn lifecycle() -> Result<()> {
         .node("vps2")
         .sh("rabbitmqctl list_queues --vhost windlass online")?;
     assert_eq!(replicas.matches("rabbit@").count(), 3, "{replicas}");
-    Ok(())
+    a_member_that_starts_before_the_mesh_rejoins(&lab, &cluster)
 }

@@ -266,14 +266,19 @@ fn a_killed_collection_leaves_it_writable(client: &Client) -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn garbage_collection_keeps_what_a_rollback_needs() -> Result<()> {
+fn pulls_survive_outages_and_garbage_collection_keeps_what_a_rollback_needs() -> Result<()> {
     let lab = stack_lab(&["homelab", "vps1"])?;
-    let cluster = defined(&lab, &MESH, "{ keep_tags: 1, keep_releases: 1 }")?;
+    let hub = private(lab.node("vps1"));
+    let mirror = format!("{{ enabled: true, upstream: 'https://{hub}' }}");
+    let vars = format!("{{ keep_tags: 1, keep_releases: 1, mirror: {mirror} }}");
+    let cluster = defined(&lab, &MESH, &vars)?;
+    start_hub(&lab)?;
     add_stacks_kind(&cluster)?;
     let address = format!("{}:5000", private(lab.node("homelab")));
     release(&cluster, &[format!("{address}/shop:1")])?;
     let client = Client::logged_in(&lab)?;
     strangers_are_refused(&lab, &client)?;
+    pulls_survive_the_loss_of_the_hub_or_of_the_mirror(&cluster, &client)?;
     garbage_is_collected(&cluster, &client)?;
     let artifacts = include_str!("registry_artifacts.py");
     client.home.sh(&format!(
@@ -317,17 +322,13 @@ fn it_comes_back_unaided(client: &Client) -> Result<()> {
     eventually(client.node, &answers)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn pulls_survive_the_loss_of_the_hub_or_of_the_mirror() -> Result<()> {
-    let lab = stack_lab(&["homelab", "vps1"])?;
-    let (node, home) = (lab.node("vps1"), lab.node("homelab"));
+/// Ends without the mirror.
+fn pulls_survive_the_loss_of_the_hub_or_of_the_mirror(
+    cluster: &Cluster,
+    client: &Client,
+) -> Result<()> {
+    let (node, home) = (client.node, client.home);
     let hub = private(node);
-    let vars = format!("{{ mirror: {{ enabled: true, upstream: 'https://{hub}' }} }}");
-    let cluster = defined(&lab, &MESH, &vars)?;
-    start_hub(&lab)?;
-    roll(&cluster, "Add a registry")?.ended(0);
-    let client = Client::logged_in(&lab)?;
     let mirror = format!("{}:5001", private(home));
     let mirror_answers = format!("windlass-registry probe-mirror {mirror}");
     eventually(home, &mirror_answers)?;
@@ -346,11 +347,11 @@ fn pulls_survive_the_loss_of_the_hub_or_of_the_mirror() -> Result<()> {
     node.sh(START_HUB)?;
     home.kill()?;
     node.sh("docker pull direct:1")?;
-    it_comes_back_unaided(&client)?;
+    it_comes_back_unaided(client)?;
     eventually(home, &mirror_answers)?;
 
     cluster.replace("nodes/homelab.yaml", "enabled: true", "enabled: false")?;
-    roll(&cluster, "Do without the mirror")?.ended(0);
+    roll(cluster, "Do without the mirror")?.ended(0);
     assert_fails(home, &mirror_answers, "connect");
     let trusted = node.sh("ls /etc/docker/certs.d")?;
     assert_eq!(trusted.trim(), client.address);

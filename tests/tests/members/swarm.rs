@@ -24,6 +24,7 @@ const MIRROR: &str = "name: cache
 on: { nodes: [vps1] }
 offers: { registries: [{ address: '127.0.0.1:5001', mirror: true }] }
 ";
+const KEEP: &str = "echo 1 | docker config create kept -";
 /// Overwrites the beginning of each raft log.
 const DAMAGE: &str = "systemctl stop docker.socket docker
 for log in /var/lib/docker/swarm/raft/wal-v3-encrypted/*.wal; do
@@ -43,14 +44,6 @@ fn in_a_mesh(lab: &Lab) -> Result<Cluster> {
     let mut cluster = defined(lab, &THREE)?;
     connect(&mut cluster, lab)?;
     cluster.says(&["secret", "make"])?.ended(0);
-    Ok(cluster)
-}
-
-fn bootstrapped(lab: &Lab) -> Result<Cluster> {
-    let cluster = in_a_mesh(lab)?;
-    roll(&cluster, "Add a swarm")?.ended(0).names(&[ALL_IN]);
-    lab.node("vps1")
-        .sh("echo 1 | docker config create kept -")?;
     Ok(cluster)
 }
 
@@ -106,7 +99,7 @@ fn lifecycle() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn one_node_is_taken_over_and_grows_and_shrinks() -> Result<()> {
+fn one_node_is_taken_over_grows_reboots_and_shrinks() -> Result<()> {
     let lab = stack_lab(&THREE)?;
     let vps1 = lab.node("vps1");
     vps1.sh(&format!("systemctl start docker && {IMAGE} && {PUBLISH}"))?;
@@ -125,6 +118,9 @@ fn one_node_is_taken_over_and_grows_and_shrinks() -> Result<()> {
     roll(&cluster, "Grow")?.ended(0).names(&[ALL_IN]);
     vps1.sh("ls /var/lib/docker/swarm.*/raft && ! docker ps --all | grep old")?;
 
+    settings_are_reloaded(&lab, &cluster)?;
+    docker_waits_for_the_firewall_and_the_mesh(&lab, &cluster)?;
+
     take(&cluster, "swarm", "vps1")?;
     let shrunk = roll(&cluster, "Shrink")?.ended(0);
     shrunk.names(&["forgot vps1", "swarm is up on vps2 and vps3."]);
@@ -135,20 +131,16 @@ fn one_node_is_taken_over_and_grows_and_shrinks() -> Result<()> {
     Ok(())
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn docker_reloads_and_waits_for_the_firewall_and_the_mesh() -> Result<()> {
-    let lab = stack_lab(&THREE)?;
-    let cluster = bootstrapped(&lab)?;
-    let before = runs(&lab, "docker")?;
+fn settings_are_reloaded(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let before = runs(lab, "docker")?;
     cluster.write("components/cache/component.yaml", MIRROR)?;
     let label = "settings: { labels: [disk=ssd] }";
     cluster.replace(COMPONENT, "settings: {}", label)?;
     // No stack offers the port of `PUBLISH`.
     let allow = "vars: { firewall: { allow: [{ port: 9001, from: 10.8.0.0/24 }] } }\n";
     cluster.append("nodes/vps2.yaml", allow)?;
-    roll(&cluster, "Add a label and a mirror")?.ended(0);
-    assert_eq!(runs(&lab, "docker")?, before);
+    roll(cluster, "Add a label and a mirror")?.ended(0);
+    assert_eq!(runs(lab, "docker")?, before);
     let vps2 = lab.node("vps2");
     let info = vps2.sh("docker info")?;
     for text in ["windlass.node=vps2", "disk=ssd", "https://127.0.0.1:5001"] {
@@ -159,13 +151,16 @@ fn docker_reloads_and_waits_for_the_firewall_and_the_mesh() -> Result<()> {
         "settings: { labels",
         "settings: { nosuch: 1, labels",
     )?;
-    let refused = roll(&cluster, "Mistype a setting")?.ended(1);
+    let refused = roll(cluster, "Mistype a setting")?.ended(1);
     refused.names(&["unable to configure", "nosuch"]);
-    assert_eq!(runs(&lab, "docker")?, before);
-    cluster.git(&["revert", "--no-edit", "HEAD"])?;
+    assert_eq!(runs(lab, "docker")?, before);
+    cluster.git(&["revert", "--no-edit", "HEAD"]).map(drop)
+}
 
+fn docker_waits_for_the_firewall_and_the_mesh(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let vps2 = lab.node("vps2");
     vps2.sh(&format!("{IMAGE} && {PUBLISH} && iptables -P FORWARD DROP"))?;
-    expect_open_only_in_the_mesh(&lab, vps2)?;
+    expect_open_only_in_the_mesh(lab, vps2)?;
     vps2.sh("systemctl disable windlass-firewall windlass-wireguard")?;
     vps2.restart()?;
     for (reason, unit) in [("rules", "firewall"), ("address", "wireguard")] {
@@ -177,22 +172,30 @@ fn docker_reloads_and_waits_for_the_firewall_and_the_mesh() -> Result<()> {
             "! pgrep dockerd && systemctl enable --now windlass-{unit}"
         ))?;
     }
-    expect_open_only_in_the_mesh(&lab, vps2)?;
+    expect_open_only_in_the_mesh(lab, vps2)?;
     vps2.kill()?;
     vps2.start()?;
-    expect_open_only_in_the_mesh(&lab, vps2)?;
-    status_says(&cluster, ALL_IN).map(drop)
+    expect_open_only_in_the_mesh(lab, vps2)?;
+    status_says(cluster, ALL_IN).map(drop)
 }
 
 #[test]
 #[ignore = "lab: needs root"]
-fn recovery_from_damaged_raft_data() -> Result<()> {
-    let lab = stack_lab(&THREE)?;
-    let cluster = bootstrapped(&lab)?;
+fn recovery_from_damaged_raft_data_and_a_lost_quorum() -> Result<()> {
+    let mut lab = stack_lab(&THREE)?;
+    let cluster = in_a_mesh(&lab)?;
+    roll(&cluster, "Add a swarm")?.ended(0).names(&[ALL_IN]);
+    damaged_raft_data(&lab, &cluster).context("damaged raft data")?;
+    lost_quorum(&mut lab, &cluster).context("a lost quorum")
+}
+
+/// Leaves a new, empty swarm.
+fn damaged_raft_data(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let (vps1, vps2) = (lab.node("vps1"), lab.node("vps2"));
+    vps1.sh(KEEP)?;
     let id = swarm_id(vps1)?;
     vps2.sh(&format!("{IMAGE} && docker volume create files\n{DAMAGE}"))?;
-    status_says(&cluster, "damaged-swarm-data")?;
+    status_says(cluster, "damaged-swarm-data")?;
     cluster.says(&["roll", "--yes"])?.ended(0).names(&[ALL_IN]);
     assert_eq!(swarm_id(vps2)?, id);
     vps2.sh("docker config inspect kept")?;
@@ -203,9 +206,9 @@ fn recovery_from_damaged_raft_data() -> Result<()> {
     for name in THREE {
         lab.node(name).sh(DAMAGE)?;
     }
-    status_says(&cluster, &format!("vps1: out id={id} members=unreadable"))?;
+    status_says(cluster, &format!("vps1: out id={id} members=unreadable"))?;
     let damaged = format!("vps3: out id={id} members=unreadable:damaged-swarm-data");
-    status_says(&cluster, &damaged)?.names(&["has no quorum"]);
+    status_says(cluster, &damaged)?.names(&["has no quorum"]);
     cluster.says(&BOOTSTRAP)?.ended(0).names(&[ALL_IN]);
     assert_ne!(swarm_id(vps2)?, id);
     vps2.sh("docker image inspect box && docker volume inspect files")?;
@@ -214,28 +217,25 @@ fn recovery_from_damaged_raft_data() -> Result<()> {
     expect_three_nodes(vps1)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn recovery_from_a_lost_quorum() -> Result<()> {
-    let mut lab = stack_lab(&THREE)?;
-    let cluster = bootstrapped(&lab)?;
+fn lost_quorum(lab: &mut Lab, cluster: &Cluster) -> Result<()> {
+    lab.node("vps1").sh(KEEP)?;
     // --force-new-cluster can drop the last change.
     lab.node("vps1")
         .sh("echo 1 | docker config create last -")?;
     lab.node("vps2").kill()?;
     lab.node("vps3").kill()?;
-    status_says(&cluster, "has no quorum")?;
+    status_says(cluster, "has no quorum")?;
     let chosen = cluster.says(&BOOTSTRAP)?.ended(0);
     chosen.names(&["bootstrapped again on vps1"]);
 
     let old_key = lab.node("vps3").host_key().to_owned();
     lab.reinstall("vps3")?;
     cluster.replace("nodes/vps3.yaml", &old_key, lab.node("vps3").host_key())?;
-    roll(&cluster, "Replace vps3")?.names(&["vps3 joined"]);
+    roll(cluster, "Replace vps3")?.names(&["vps3 joined"]);
 
     // No second node witnessed the first command, so a node that returns with its data needs it again.
     lab.node("vps2").start()?;
-    status_says(&cluster, "vps2: out")?;
+    status_says(cluster, "vps2: out")?;
     cluster.says(&BOOTSTRAP)?.ended(0).names(&[ALL_IN]);
     lab.node("vps3").sh("docker config inspect kept")?;
     expect_three_nodes(lab.node("vps2"))
