@@ -21,6 +21,8 @@ defined() {
         -e PGSSLMODE=disable
 
     set_variables swarm "{ settings: { registry-mirrors: ['https://$HUB:5000'] } }"
+    # Otherwise a run on a Sunday morning would meet the weekly upgrade.
+    set_variables upgrades "{ at: '' }"
     sed -i 's/min_healthy_time: 10s/min_healthy_time: 1s\n  reconnect_deadline: 90s/' cluster.yaml
     git commit --quiet --all --message 'Adapt to the lab'
     upgrade_worker
