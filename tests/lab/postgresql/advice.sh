@@ -85,11 +85,14 @@ overridden() {
     lab start "$survivor"
     override "$survivor"
     eventually 60 visit "$survivor"
+    sql notes "INSERT INTO notes_note VALUES ('alone')"
     for node in $(members | grep -vx "$survivor"); do lab start "$node"; done
     windlass bootstrap etcd "$survivor" --confirm etcd || [ $? = 1 ]
     eventually 120 on "$former" 'journalctl --boot --unit windlass-patroni | grep "not rewinding"'
     windlass bootstrap postgresql "$survivor" --confirm postgresql
     settled
+    etcd_has vps1 vps2 vps3
+    contains alone sql notes "SELECT text FROM notes_note WHERE text = 'alone'"
     contains 0 sql notes "SELECT count(*) FROM notes_note WHERE text = 'given up'"
     for node in $(members | grep -vx "$survivor"); do keeps "$node" 'given up'; done
 }

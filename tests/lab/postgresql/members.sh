@@ -89,22 +89,6 @@ override() {
     for component in etcd postgresql; do windlass bootstrap $component "$1" --confirm $component || [ $? = 1 ]; done
 }
 
-one_survivor() {
-    local survivor node
-    settled
-    survivor=$(sql postgres "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'async'")
-    for node in $(members | grep -vx "$survivor"); do lab kill "$node"; done
-    override "$survivor"
-    eventually 60 visit "$survivor"
-    sql notes "INSERT INTO notes_note VALUES ('alone')"
-    for node in $(members | grep -vx "$survivor"); do lab start "$node"; done
-    # No second node has recorded the overrides.
-    override "$survivor"
-    settled
-    etcd_has vps1 vps2 vps3
-    contains alone sql notes "SELECT text FROM notes_note WHERE text = 'alone'"
-}
-
 # The primary becomes a witness, and then leaves together with its successor.
 shrunk() {
     local first

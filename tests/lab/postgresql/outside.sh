@@ -46,4 +46,7 @@ logical_slots() {
     on vps1 "systemctl stop windlass-patroni && cp -a $PG_HOME /root/home && umount $PG_HOME && mv -T /root/home $PG_HOME &&
         systemctl start windlass-patroni"
     settled
+    # Without slots, `wal_level` may return to its default. The release that was refused above is in quarantine, so this one differs.
+    with_vars 'live: { work_mem: 6MB }'
+    all_show wal_level replica
 }

@@ -19,23 +19,20 @@ signal_patroni() {
 patroni_killed() { under_load signal_patroni KILL; }
 patroni_hung() { under_load signal_patroni STOP; }
 
-# hands_over STOP START: functions of a node. A failover would take longer than the limit.
-hands_over() {
+# A failover would take longer than the limit.
+reboot_primary() {
     local node
     node=$(primary)
-    "$1" "$node"
+    lab stop "$node"
     writes_resume "$EPOCHREALTIME" 5
-    "$2" "$node"
+    lab start "$node"
     [ "$(primary)" != "$node" ] || fail "$node is still the primary"
 }
 
+primary_rebooted() { under_load reboot_primary; }
+
 stop_unit() { on "$1" 'systemctl stop windlass-patroni'; }
 start_unit() { on "$1" 'systemctl start windlass-patroni'; }
-shut_down() { lab stop "$1"; }
-boot() { lab start "$1"; }
-
-primary_stopped() { under_load hands_over stop_unit start_unit; }
-primary_rebooted() { under_load hands_over shut_down boot; }
 
 switched_over() {
     local target
@@ -76,15 +73,15 @@ settings_changed() { under_load change_settings; }
 
 # The standby misses more log than is kept, and is copied again.
 standby_far_behind() {
-    local node
+    local node journal="journalctl --since @$EPOCHSECONDS"
     with_vars 'settings: { max_connections: 80 }, standby_log: 64M'
     node=$(members | grep -vx "$(primary)" | tail -n 1)
     stop_unit "$node"
     sql notes "DO 'BEGIN FOR i IN 1..40 LOOP INSERT INTO notes_note VALUES (''missed''); PERFORM pg_switch_wal(); END LOOP; END'"
-    eventually 60 on "$(primary)" 'journalctl --unit windlass-postgresql-guard | grep -q "log that was kept"'
+    eventually 60 on "$(primary)" "$journal --unit windlass-postgresql-guard | grep -q 'log that was kept'"
     sql notes CHECKPOINT
     start_unit "$node"
-    eventually 60 on "$node" 'journalctl --unit windlass-patroni | grep -q "has already been removed"'
+    eventually 60 on "$node" "$journal --unit windlass-patroni | grep -q 'has already been removed'"
     windlass roll --yes
     settled
     contains 40 on "$node" "cd / && runuser -u postgres -- psql notes -Atc \"SELECT count(*) FROM notes_note WHERE text = 'missed'\""

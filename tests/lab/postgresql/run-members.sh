@@ -1,5 +1,5 @@
 #!/bin/bash
-# run-members.sh LAB PROGRAM LAB-PROGRAM STEPS: plays steps on three machines that have none of the packages.
+# run-members.sh LAB PROGRAM LAB-PROGRAM: plays `membership` of scenarios.sh on three machines that have none of the packages.
 set -euo pipefail
 LAB=$1
 SCRIPTS=$(dirname "$(readlink -f "$0")")
@@ -11,4 +11,4 @@ done
 . "$SCRIPTS/functions.sh"
 
 prepare_desk "$2" "$3"
-exec "$SCRIPTS/desk.sh" "$LAB" "play scenarios steps $4" </dev/null
+exec "$SCRIPTS/desk.sh" "$LAB" 'play scenarios membership' </dev/null

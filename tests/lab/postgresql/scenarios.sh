@@ -22,6 +22,13 @@ one_node() {
         moving:{container_moved,dumps_loaded} databases:engine_change_refused restores:{dead_store,rebuilt}
 }
 
+membership() {
+    steps members:one_node outside:logical_slots members:grown outside:silent_resolver \
+        advice:{harmless_commands,resynced,stale_standby_refused,overridden} members:secret_renewed \
+        patroni:{patroni_killed,patroni_hung,primary_rebooted,switched_over,settings_changed,standby_far_behind} \
+        members:{shrunk,rename_refused}
+}
+
 versions() {
     steps versions:installed members:one_node versions:{filled,obstacles_refused,conversion_killed,upgraded,downgraded} \
         members:grown versions:{primary_lost,interrupted_after_switch,downgraded_elsewhere,backed_up,cleaned_up}

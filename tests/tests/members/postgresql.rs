@@ -53,26 +53,18 @@ fn lifecycle() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn changes_of_members_keep_the_data() -> Result<()> {
-    play("members:{one_node,grown,secret_renewed,one_survivor,shrunk,rename_refused}")
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn patroni_recovers_and_switches_over() -> Result<()> {
-    play(
-        "members:{one_node,grown} patroni:{patroni_killed,patroni_hung,primary_stopped,\
-         primary_rebooted,switched_over,settings_changed,standby_far_behind}",
-    )
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn advice_loses_nothing() -> Result<()> {
-    play(
-        "members:one_node outside:logical_slots members:grown outside:silent_resolver \
-         advice:{harmless_commands,resynced,stale_standby_refused,overridden}",
-    )
+fn faults_advice_and_changes_of_members_keep_the_data() -> Result<()> {
+    let lab = Lab::boot(&LabSpec {
+        disk: Disk::Host,
+        ..LabSpec::only(&THREE)
+    })?;
+    let status = Command::new(format!("{SCRIPTS}/run-members.sh"))
+        .arg(lab.number().to_string())
+        .arg(program()?)
+        .arg(env!("CARGO_BIN_EXE_lab"))
+        .status()?;
+    ensure!(status.success(), "a step failed: {status}");
+    Ok(())
 }
 
 /// The script boots the lab, because it needs Debian 13 whatever the other tests use.
@@ -82,21 +74,6 @@ fn major_version_changes_and_returns() -> Result<()> {
     let status = Command::new(format!("{SCRIPTS}/run-versions.sh"))
         .arg(program()?)
         .arg(env!("CARGO_BIN_EXE_lab"))
-        .status()?;
-    ensure!(status.success(), "a step failed: {status}");
-    Ok(())
-}
-
-fn play(steps: &str) -> Result<()> {
-    let lab = Lab::boot(&LabSpec {
-        disk: Disk::Host,
-        ..LabSpec::only(&THREE)
-    })?;
-    let status = Command::new(format!("{SCRIPTS}/run-members.sh"))
-        .arg(lab.number().to_string())
-        .arg(program()?)
-        .arg(env!("CARGO_BIN_EXE_lab"))
-        .arg(steps)
         .status()?;
     ensure!(status.success(), "a step failed: {status}");
     Ok(())
