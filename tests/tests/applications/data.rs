@@ -30,19 +30,13 @@ fn storage_is_left_only_with_consent() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn proxies_and_slow_services_recover() -> Result<()> {
-    run("recovery", &["vps1"])
-}
-
-#[test]
-#[ignore = "lab: needs root"]
 fn databases_on_another_node_get_folders_and_passwords() -> Result<()> {
     run("databases", &["vps1", "vps2"])
 }
 
 #[test]
 #[ignore = "lab: needs root"]
-fn failures_name_their_cause_and_keep_their_logs() -> Result<()> {
+fn services_recover_and_failures_name_their_cause() -> Result<()> {
     run_with_worker("failures", &["vps1"])
 }
 

@@ -1,13 +1,14 @@
 //! Sites with a database and shared files survive the loss of everything but the disks.
+//! These steps continue in the cluster of `releases`, where shop 2 runs.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use windlass_tests::applications::{Platform, VPSS, Writers};
 
-use super::fixture::{FOUR, SHOP, first_push, has_all, has_rows};
+use super::fixture::{FOUR, has_all, has_rows};
 
 const UPLOADS: &str = "    volumes: [\"uploads:/uploads\"]
   store:
-    image: REGISTRY/shop:1
+    image: REGISTRY/shop:2
     x-node: vps3
     volumes: [\"./data:/uploads\"]
 volumes:
@@ -15,47 +16,25 @@ volumes:
 ";
 
 const BLOG: &str = "x-database: blog
+x-app: &app
+  image: REGISTRY/shop:2
+  environment:
+    DATABASE_URL: mysql://blog:${blog_db}@db/blog
 services:
-  wordpress:
-    image: REGISTRY/wordpress:6
-    restart: always
-    ports: [\"9002:80\"]
-    environment:
-      WORDPRESS_DB_HOST: db
-      WORDPRESS_DB_NAME: blog
-      WORDPRESS_DB_USER: blog
-      WORDPRESS_DB_PASSWORD: ${blog_db}
-    volumes: [\"uploads:/var/www/html/wp-content/uploads\"]
-volumes:
-  uploads: { x-shared: true }
+  migrate:
+    <<: *app
+    command: /usr/bin/python3 /shop.py migrate
+  web:
+    <<: *app
+    ports: [\"9002:8000\"]
+    depends_on: { migrate: { condition: service_completed_successfully } }
 ";
 
-const INSTALL: &str = "weblog_title=Lab&user_name=owner&admin_password=correct-horse\
-    &admin_password2=correct-horse&pw_weak=1&admin_email=owner@example.org";
-
-/// The content is `from the lab`.
-const UPLOAD: &str = "<methodCall><methodName>wp.uploadFile</methodName><params>\
-    <param><value><int>1</int></value></param><param><value>owner</value></param>\
-    <param><value>correct-horse</value></param><param><value><struct>\
-    <member><name>name</name><value>note.txt</value></member>\
-    <member><name>type</name><value>text/plain</value></member>\
-    <member><name>bits</name><value><base64>ZnJvbSB0aGUgbGFi</base64></value></member>\
-    </struct></value></param></params></methodCall>";
-
-#[test]
-#[ignore = "lab: needs root"]
-fn the_shop_and_wordpress_return_after_all_nodes_are_killed() -> Result<()> {
-    let components = ["databases", "db-proxy", "gluster"];
-    let platform = Platform::new(&FOUR, &["galera", "gluster"], &components)?;
-    first_push(&platform, &format!("{SHOP}{UPLOADS}"))?;
-    let reach_store = ["wget", "-q", "-O-", "http://store:8000/"];
-    let exec = ["run", "stacks", "exec", "shop", "web", "--"];
-    let answer = platform.cluster.says(&[&exec[..], &reach_store].concat())?;
-    answer.ended(0).names(&["1 on vps3"]);
-
-    let writers = Writers::start(&platform, "a")?;
-    let upload = add_wordpress(&platform)?;
-    writers.unharmed(&platform, "a second stack")?;
+pub(super) fn two_sites_return_after_all_nodes_are_killed(platform: &Platform) -> Result<()> {
+    add_uploads(platform)?;
+    let writers = Writers::start(platform, "b")?;
+    add_blog(platform)?;
+    writers.unharmed(platform, "a second stack")?;
 
     // The registry stays off.
     for name in FOUR {
@@ -67,48 +46,43 @@ fn the_shop_and_wordpress_return_after_all_nodes_are_killed() -> Result<()> {
     for name in VPSS.iter().rev() {
         platform.lab.node(name).start()?;
     }
-    platform.serves("1")?;
-    serves_upload(&platform, &upload)?;
+    platform.serves("2")?;
+    serves_blog(platform)?;
     println!("both sites are back after {:.0?}", began.elapsed());
-    has_rows(&platform, &acknowledged)?;
+    has_rows(platform, &acknowledged)?;
     let read = "cd /srv/shared/shop/uploads && ls | xargs -P 8 -n 50 awk 1";
     has_all(&platform.lab.node("vps2").sh(read)?, &acknowledged, "files")
 }
 
-/// Returns the path of an uploaded file.
-fn add_wordpress(platform: &Platform) -> Result<String> {
-    platform.push_wordpress()?;
-    platform.write_stack("blog", BLOG, "{ status: [200, 302] }")?;
+fn add_uploads(platform: &Platform) -> Result<()> {
+    let uploads = UPLOADS.replace("REGISTRY", &platform.registry());
+    platform
+        .cluster
+        .append("stacks/shop/compose.yaml", &uploads)?;
+    platform.rolled_out("Keep uploads")?;
+    platform.serves("2")?;
+    let reach_store = ["wget", "-q", "-O-", "http://store:8000/"];
+    let exec = ["run", "stacks", "exec", "shop", "web", "--"];
+    let answer = platform.cluster.says(&[&exec[..], &reach_store].concat())?;
+    answer.ended(0).names(&["2 on vps3"]);
+    Ok(())
+}
+
+fn add_blog(platform: &Platform) -> Result<()> {
+    platform.write_stack("blog", BLOG, "{ path: /health }")?;
     let database = "password: blog_db\nwriter: local\n";
     platform.cluster.write("databases/blog.yaml", database)?;
     platform.rolled_out("Add the blog")?;
-    platform.until("the blog has its certificate", || {
-        let has_it = |edge: &&str| platform.fetch(edge, "blog", "/", &[]).is_ok();
-        VPSS.iter().all(has_it) && platform.worker.live().is_ok_and(|live| live.is_empty())
-    })?;
-    let installer = "/wp-admin/install.php?step=2";
-    // It creates every table through Galera, which is slow on a busy machine.
-    let form = ["--max-time", "180", "--data", INSTALL];
-    let page = platform.fetch("vps1", "blog", installer, &form)?;
-    ensure!(page.contains("<h1>Success!</h1>"), "{page}");
-    let answer = platform.fetch("vps2", "blog", "/xmlrpc.php", &["--data", UPLOAD])?;
-    let (_, url) = answer
-        .split_once("https://blog.example.org/wp-content")
-        .with_context(|| answer.clone())?;
-    let path = format!("/wp-content{}", url.split('<').next().unwrap_or(url));
-    serves_upload(platform, &path)?;
-    Ok(path)
+    serves_blog(platform)
 }
 
-fn serves_upload(platform: &Platform, path: &str) -> Result<()> {
-    platform.until("each node serves the blog and its upload", || {
-        VPSS.iter().all(|edge| {
-            let (file, page) = (
-                platform.fetch(edge, "blog", path, &[]),
-                platform.fetch(edge, "blog", "/", &[]),
-            );
-            file.is_ok_and(|file| file == "from the lab")
-                && page.is_ok_and(|page| page.contains("Hello world!"))
-        })
+/// Each answer needs the blog's certificate and its database.
+fn serves_blog(platform: &Platform) -> Result<()> {
+    let is_served = |edge: &&str| {
+        let page = platform.fetch(edge, "blog", "/", &[]);
+        page.is_ok_and(|page| page == format!("2 on {edge}"))
+    };
+    platform.until("each node serves the blog", || {
+        VPSS.iter().all(is_served) && platform.worker.live().is_ok_and(|live| live.is_empty())
     })
 }

@@ -4,16 +4,23 @@ use anyhow::{Result, ensure};
 use windlass_tests::applications::{Platform, Writers};
 
 use super::fixture::{FOUR, SHOP, first_push, has_rows};
+use super::recovery;
 
 #[test]
 #[ignore = "lab: needs root"]
-fn one_push_deploys_the_shop_and_no_release_fails_a_request() -> Result<()> {
-    let platform = Platform::new(&FOUR, &["galera"], &["databases", "db-proxy"])?;
+fn the_shop_survives_releases_and_a_power_cut() -> Result<()> {
+    let components = ["databases", "db-proxy", "gluster"];
+    let platform = Platform::new(&FOUR, &["galera", "gluster"], &components)?;
     first_push(&platform, SHOP)?;
-    let writers = Writers::start(&platform, "a")?;
-    a_new_tag_waits_for_its_image(&platform)?;
-    writers.unharmed(&platform, "a new tag")?;
-    bad_releases_roll_back(&platform, &writers)?;
+    no_release_fails_a_request(&platform)?;
+    recovery::two_sites_return_after_all_nodes_are_killed(&platform)
+}
+
+fn no_release_fails_a_request(platform: &Platform) -> Result<()> {
+    let writers = Writers::start(platform, "a")?;
+    a_new_tag_waits_for_its_image(platform)?;
+    writers.unharmed(platform, "a new tag")?;
+    bad_releases_roll_back(platform, &writers)?;
     let migrated = platform.sql("vps3", "SELECT version FROM shop.migrations ORDER BY id")?;
     let migrated: Vec<&str> = migrated.lines().collect();
     ensure!(migrated == ["1", "2", "crash", "error"], "{migrated:?}");
@@ -26,14 +33,14 @@ fn one_push_deploys_the_shop_and_no_release_fails_a_request() -> Result<()> {
     platform.rolled_out("Restart Galera")?;
     let pool = platform.sql("vps1", "SELECT @@innodb_buffer_pool_size DIV 1048576")?;
     ensure!(pool.trim() == "128", "{pool}");
-    writers.unharmed(&platform, "a restart of Galera")?;
+    writers.unharmed(platform, "a restart of Galera")?;
 
     std::fs::remove_file(platform.cluster.checkout().join("secrets/shop_db.age"))?;
     platform.rolled_out("Change the database's password")?;
-    writers.unharmed(&platform, "a new password")?;
-    tasks_and_status(&platform)?;
-    writers.unharmed(&platform, "a restart of the shop")?;
-    has_rows(&platform, &writers.acknowledged())
+    writers.unharmed(platform, "a new password")?;
+    tasks_and_status(platform)?;
+    writers.unharmed(platform, "a restart of the shop")?;
+    has_rows(platform, &writers.acknowledged())
 }
 
 fn a_new_tag_waits_for_its_image(platform: &Platform) -> Result<()> {

@@ -19,7 +19,14 @@ push() {
     shows git push
 }
 
-set_up 'deadline: 20s'
+set_up 'deadline: 10s, job_deadline: 1h'
+# shellcheck source=tests/tests/applications/data/recovery.sh
+. "$(dirname "$0")/recovery.sh"
+
+step "the shop makes way for a worker and a Django site"
+rm -r stacks/shop sites
+sed -i 's/deadline: 10s, job_deadline: 8s/deadline: 20s/' cluster.yaml
+roll
 for tag in 1 crash; do
     image django "cms:$tag" "ENV RELEASE=$tag PYTHONUNBUFFERED=1 STARTUP_SECONDS=0" 'USER app' 'WORKDIR /app' 'CMD ["gunicorn"]'
 done

@@ -1,11 +1,8 @@
-#!/bin/bash
-# Proxies follow a service to its new address, and what is slow is not cut off.
-# shellcheck source=tests/tests/applications/data/owner.sh
-. "$(dirname "$0")/owner.sh"
+# shellcheck shell=bash
+# The first part of failures.sh: proxies follow a service to its new address, and what is slow is not cut off.
 
 answers() { [ "$(on vps1 "curl -fsm 2 127.0.0.1:$1")" = "$2" ]; }
 
-set_up 'deadline: 10s, job_deadline: 1h'
 image nginx nginx:1 'USER nginx' 'CMD ["nginx", "-e", "stderr"]'
 
 step "a start that outlasts the health check and the deadline; a check by the service's own name; a late job"
@@ -82,3 +79,5 @@ fails windlass run stacks job shop report
 names 'STILL RUNNING'
 fails on vps1 'windlass-stacks status shop'
 names 'the job report is overdue' 'report has exceeded'
+windlass run stacks stop shop report --yes
+is '' containers vps1 shop_report
