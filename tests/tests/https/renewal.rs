@@ -50,6 +50,12 @@ impl Clients {
         trouble.map_or(Ok(()), |error| Err(error.context(format!("until {what}"))))
     }
 
+    fn outlast_the_roll(&mut self, place: &HttpsFixture) -> Result<()> {
+        self.see(place, "the roll has ended", |_| {
+            place.worker.live().is_ok_and(|live| live.is_empty())
+        })
+    }
+
     fn saw_nothing(&mut self) -> Result<()> {
         self.new.unharmed()
     }
@@ -81,14 +87,14 @@ fn a_renewal_and_its_way_back_are_seen_by_no_client() -> Result<()> {
     clients.see(&place, "two of three serve another certificate", |now| {
         now["vps1"] != first["vps1"] && now["vps2"] != first["vps2"]
     })?;
-    place.at_rest()?;
+    clients.outlast_the_roll(&place)?;
     let second = place.serials(HOST)?;
     ensure!(second["vps3"] == first["vps3"], "{second:?}");
     place.nft("delete table bridge login")?;
     clients.see(&place, "the one that is behind catches up", |now| {
         now["vps3"] == second["vps1"]
     })?;
-    place.at_rest()?;
+    clients.outlast_the_roll(&place)?;
     ensure!(place.haproxies()? == workers, "HAProxy was reloaded");
     clients.saw_nothing()?;
 
@@ -103,7 +109,7 @@ fn a_renewal_and_its_way_back_are_seen_by_no_client() -> Result<()> {
     clients.see(&place, "vps1 serves the second one again", |now| {
         *now == second
     })?;
-    place.at_rest()?;
+    clients.outlast_the_roll(&place)?;
     ensure!(place.serials(HOST)? == second, "{second:?}");
     ensure!(
         place.haproxies()? == workers,
@@ -117,7 +123,7 @@ fn a_renewal_and_its_way_back_are_seen_by_no_client() -> Result<()> {
     clients.see(&place, "every VPS serves the third one", |now| {
         VPSS.iter().all(|vps| now[vps] != second[vps])
     })?;
-    place.at_rest()?;
+    clients.outlast_the_roll(&place)?;
     ensure!(place.authority.orders() == 3, "{}", place.authority.log());
     ensure!(place.haproxies()? == workers, "HAProxy was reloaded");
     clients.saw_nothing()
