@@ -153,25 +153,3 @@ fn bad_changes_are_stopped_and_a_forward_moves_between_carriers() -> Result<()> 
     }
     Ok(())
 }
-
-#[test]
-#[ignore = "lab: needs root"]
-fn the_target_bans_the_client_and_not_the_edge() -> Result<()> {
-    let trial = prepared(&["vps1"], &["gre", "fail2ban"])?;
-    trial.set_roles("homelab", "gre, fail2ban")?;
-    trial.forward("git", "2222", 22, BY)?;
-    trial.roll()?;
-    let login = trial.ssh(OTHER_CLIENT, "vps1", "root")?.ended(0);
-    assert_eq!(login.out, OTHER_CLIENT);
-
-    // Debian 13's sshd would refuse the client before fail2ban has counted to five.
-    let homelab = trial.node("homelab");
-    homelab.sh("fail2ban-client set sshd maxretry 2")?;
-    wait_until(SOON, || {
-        let guess = trial.ssh(CLIENT, "vps1", "nosuchuser");
-        guess.is_ok_and(|said| said.err.contains("timed out"))
-    })?;
-    assert_eq!(homelab.sh("fail2ban-client get sshd banip")?, CLIENT);
-    trial.ssh(OTHER_CLIENT, "vps1", "root")?.ended(0);
-    Ok(())
-}

@@ -56,16 +56,15 @@ fn xinetd_forwards_recovers_and_lets_no_bad_change_through() -> Result<()> {
     trial.forward("taken", "701", 7001, BY)?;
     let blocked = trial.try_roll()?.hides("Rolled");
     blocked.names(&["socat has port 701/tcp, which forwards/taken.yaml takes"]);
-    Ok(())
+    trial.remove_forward("taken")?;
+
+    ports_move_between_xinetd_and_haproxy_in_one_roll(&trial, &edge)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn ports_move_between_xinetd_and_haproxy_in_one_roll() -> Result<()> {
-    let (trial, edge) = rolled_out()?;
+fn ports_move_between_xinetd_and_haproxy_in_one_roll(trial: &Trial, edge: &str) -> Result<()> {
     trial.forward("who", "700", 7002, "")?;
     trial.roll()?;
-    assert_eq!(listener(&trial, 700)?, "haproxy");
+    assert_eq!(listener(trial, 700)?, "haproxy");
     trial.expect("vps1", "700", &format!("7002 {edge}"))?;
 
     // One port each way, forward and in the rollback.
@@ -74,12 +73,12 @@ fn ports_move_between_xinetd_and_haproxy_in_one_roll() -> Result<()> {
     let caught = trial.try_roll()?.ended(1);
     caught.names(&["Rolled back", "homelab serves port 23/tcp"]);
     trial.expect("vps1", "700", &format!("7002 {edge}"))?;
-    assert_eq!(listener(&trial, 2222)?, "xinetd");
+    assert_eq!(listener(trial, 2222)?, "xinetd");
 
     trial.forward("git", "2222", 22, "vars: { haproxy: { probe: true } }")?;
     trial.roll()?;
-    assert_eq!(listener(&trial, 700)?, "xinetd");
-    assert_eq!(listener(&trial, 2222)?, "haproxy");
+    assert_eq!(listener(trial, 700)?, "xinetd");
+    assert_eq!(listener(trial, 2222)?, "haproxy");
     assert_eq!(trial.ssh(CLIENT, "vps1", "root")?.ended(0).out, edge);
 
     trial.forward("who", "700", 7001, "")?;

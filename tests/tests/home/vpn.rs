@@ -163,10 +163,15 @@ fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn home_gets_keys_that_were_renewed_while_it_was_offline() -> Result<()> {
+fn the_only_tunnel_survives_bad_changes_and_keys_renewed_in_an_outage() -> Result<()> {
     let home = behind_one_tunnel()?;
+    changes_that_break_the_tunnel_are_refused_or_rolled_back(&home)?;
+    home_gets_keys_that_were_renewed_while_it_was_offline(&home)
+}
+
+fn home_gets_keys_that_were_renewed_while_it_was_offline(home: &Home) -> Result<()> {
     home.set_line(false)?;
-    renew(&home, &["openvpn.homelab", "openvpn_crypt"])?;
+    renew(home, &["openvpn.homelab", "openvpn_crypt"])?;
     home.says_outside(&["roll", "--yes"])?
         .names(&["Rolled out", "homelab"]);
     let vps1 = home.lab.node("vps1");
@@ -180,18 +185,15 @@ fn home_gets_keys_that_were_renewed_while_it_was_offline() -> Result<()> {
     home.wait_for_tunnels()?;
     let said = home.says_outside(&["roll", "--yes"])?;
     said.ended(0).names(&["Rolled out"]);
-    is_settled(&home)
+    is_settled(home)
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn changes_that_break_the_tunnel_are_refused_or_rolled_back() -> Result<()> {
-    let home = behind_one_tunnel()?;
+fn changes_that_break_the_tunnel_are_refused_or_rolled_back(home: &Home) -> Result<()> {
     let attempt = |message: &str| {
         home.cluster.commit(message)?;
         let said = home.says_outside(&["roll", "--yes"])?;
         home.cluster.git(&["revert", "--no-edit", "HEAD"])?;
-        is_settled(&home)?;
+        is_settled(home)?;
         let again = home.says_outside(&["roll", "--yes"])?;
         again.ended(0).hides("Rolled out");
         anyhow::Ok(said)
@@ -214,5 +216,5 @@ fn changes_that_break_the_tunnel_are_refused_or_rolled_back() -> Result<()> {
         .replace("nodes/vps1.yaml", "vpn-server, ", "")?;
     let said = attempt("Remove the tunnel that the worker needs")?;
     said.names(&["Rolled back"]);
-    serves_wiki(&home)
+    serves_wiki(home)
 }

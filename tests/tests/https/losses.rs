@@ -1,5 +1,5 @@
 //! Losses on the way cost no certificate: a HAProxy that does not run while a renewal is rolled,
-//! and the worker's whole disk.
+//! the worker's whole disk, and a machine.
 
 use anyhow::{Result, ensure};
 
@@ -7,24 +7,21 @@ use super::fixture::{HttpsFixture, VPSS};
 
 const HOST: &str = "blog.example.org";
 
+/// The owner names the root of their own authority only in the repository.
 #[test]
 #[ignore = "lab: needs root"]
-fn neither_a_stopped_haproxy_nor_a_lost_disk_costs_a_certificate() -> Result<()> {
-    let mut place = HttpsFixture::set()?;
+fn no_stopped_haproxy_lost_disk_or_dead_machine_costs_a_certificate() -> Result<()> {
+    let mut place = HttpsFixture::rooted()?;
     place.add_blog()?;
+    place.worker.says(&["cert", "list"])?.ended(0);
     a_stopped_haproxy(&place)?;
-    a_lost_disk(&mut place)
+    a_lost_disk(&mut place)?;
+    a_dead_machine(&place)
 }
 
-/// The owner names the root of their own authority once, and a machine that is down costs no
-/// order while its address is published.
-#[test]
-#[ignore = "lab: needs root"]
-fn a_root_is_named_once_and_a_dead_machine_costs_no_order() -> Result<()> {
-    let place = HttpsFixture::rooted()?;
-    place.add_blog()?;
-    let listed = place.worker.says(&["cert", "list"])?;
-    listed.ended(0);
+/// A machine that is down costs no order while its address is published.
+fn a_dead_machine(place: &HttpsFixture) -> Result<()> {
+    let orders = place.authority.orders();
     place.lab.node("vps3").kill()?;
     place.cluster.write_ordered_site("shop", 8083)?;
     place.push("Add the shop")?;
@@ -32,7 +29,7 @@ fn a_root_is_named_once_and_a_dead_machine_costs_no_order() -> Result<()> {
     place.until("the shop's order waits", || {
         place.worker.log_tail(usize::MAX).contains(&reason)
     })?;
-    ensure!(place.authority.orders() == 1, "an order was spent");
+    ensure!(place.authority.orders() == orders, "an order was spent");
     Ok(())
 }
 
@@ -104,5 +101,5 @@ fn a_lost_disk(place: &mut HttpsFixture) -> Result<()> {
         "{}",
         place.authority.log()
     );
-    Ok(())
+    place.at_rest()
 }

@@ -18,11 +18,8 @@ fn is_plain(place: &HttpsFixture, host: &str) -> Result<()> {
     Ok(())
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn a_host_that_is_new_waits_alone() -> Result<()> {
-    let place = HttpsFixture::set()?;
-    place.add_blog()?;
+/// Begins with the blog, whose certificate is the only one ordered so far.
+pub fn a_host_that_is_new_waits_alone(place: &HttpsFixture) -> Result<()> {
     let mut clients = Client::start(&place.lab, HOST, &VPSS, &place.root())?;
 
     let hosts = format!("hosts: [{HOST}, {NEW}]");
@@ -31,7 +28,7 @@ fn a_host_that_is_new_waits_alone() -> Result<()> {
         .replace("sites/blog.yaml", &format!("hosts: [{HOST}]"), &hosts)?;
     let report = place.push("Another host for the blog")?;
     ensure!(report.outcome == "rolled-out", "{}", report.text);
-    is_plain(&place, NEW)?;
+    is_plain(place, NEW)?;
     place.until("every VPS serves the new host over HTTPS", || {
         VPSS.iter().all(|vps| place.is_secure_at(vps, NEW, "blog"))
     })?;
@@ -45,7 +42,7 @@ fn a_host_that_is_new_waits_alone() -> Result<()> {
     place.cluster.write_ordered_site("shop", 8083)?;
     let report = place.push("One for the zone, and a shop")?;
     ensure!(report.outcome == "rolled-out", "{}", report.text);
-    is_plain(&place, "shop.example.org")?;
+    is_plain(place, "shop.example.org")?;
     place.until("every VPS serves all of them with one certificate", || {
         VPSS.iter().all(|vps| {
             place.is_secure(vps, "shop")

@@ -5,6 +5,7 @@ use anyhow::{Result, ensure};
 use windlass_tests::lab::Lab;
 
 use super::fixture::{HttpsFixture, VPSS};
+use super::more_names::a_host_that_is_new_waits_alone;
 
 /// Drops packets from vps3 to the address where the worker answers challenges.
 fn lose_questions(place: &HttpsFixture) -> Result<()> {
@@ -26,7 +27,7 @@ fn kill_and_start_haproxy(lab: &Lab, node: &str) -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_new_site_gets_its_certificate_and_is_served_by_every_vps() -> Result<()> {
+fn a_new_site_gets_its_certificate_and_then_more_names() -> Result<()> {
     let place = HttpsFixture::set()?;
     lose_questions(&place)?;
     place.cluster.write_ordered_site("blog", 8082)?;
@@ -78,5 +79,5 @@ fn a_new_site_gets_its_certificate_and_is_served_by_every_vps() -> Result<()> {
         kill_and_start_haproxy(&place.lab, vps)?;
         ensure!(place.is_secure(vps, "blog"), "{vps} after a restart");
     }
-    Ok(())
+    a_host_that_is_new_waits_alone(&place)
 }

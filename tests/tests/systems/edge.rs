@@ -8,6 +8,7 @@ use windlass_tests::cluster::{Cluster, DOMAIN};
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
 use super::fixture::{SOON, roll};
+use super::manual::the_example_component_serves_its_pages_and_not_its_token;
 
 /// What a visitor of `https://www…/` sees at this node, after the status.
 fn visit(lab: &Lab, cluster: &Cluster, node: &str) -> Result<String> {
@@ -41,6 +42,8 @@ fn haproxy_goes_to_another_node_then_to_the_maintenance_page_and_forwards_ports(
     )?;
     cluster.commit("Forward Git over SSH")?;
     roll(&cluster)?;
+    the_example_component_serves_its_pages_and_not_its_token(&lab, &cluster)?;
+
     let sees = |node: &str, what: &str| {
         wait_until(SOON, || {
             visit(&lab, &cluster, node).is_ok_and(|it| it.contains(what))

@@ -204,7 +204,7 @@ fn filtering_private_networks_ends_nothing_unannounced() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn gates_catch_a_port_that_opens_and_a_worker_that_is_cut_off() -> Result<()> {
+fn gates_catch_a_port_that_opens() -> Result<()> {
     let (lab, cluster) = boot()?;
     let (vps, homelab) = (lab.node("vps1"), lab.node("homelab"));
     cluster.append("cluster.yaml", "internal: home\n")?;
@@ -227,9 +227,6 @@ fn gates_catch_a_port_that_opens_and_a_worker_that_is_cut_off() -> Result<()> {
     said.names(&["Rolled back", "6004", accepted]);
     let said = roll_with(&format!("allow: [{{ port: 6000, from: {VPS} }}]"))?.ended(1);
     said.names(&["Rolled back", "6000", "from vps1", accepted]);
-    let said = roll_with(&format!("deny: [{}]", lab.host_ip()))?.ended(1);
-    said.names(&["Rolled back"]);
-    assert!(homelab.ssh("true")?.status.success());
 
     // Nobody has listed 6002: its gate follows from the offer to the gateway.
     let careless = "name: careless

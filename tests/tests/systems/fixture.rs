@@ -31,6 +31,7 @@ pub fn without_services(lab: &Lab) -> Result<Cluster> {
     for folder in components.iter().chain(&definitions) {
         std::fs::remove_dir_all(cluster.checkout().join(folder))?;
     }
+    cluster.commit("Remove the services")?;
     Ok(cluster)
 }
 

@@ -2,21 +2,20 @@
 
 use anyhow::Result;
 use windlass_tests::cluster::Cluster;
-use windlass_tests::lab::{Lab, LabSpec};
+use windlass_tests::lab::Lab;
 
 use super::fixture::roll;
 
 const TOKEN: &str = "for-root-alone";
 
-#[test]
-#[ignore = "lab: needs root"]
-fn the_example_component_serves_its_pages_and_not_its_token() -> Result<()> {
-    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
-    let cluster = Cluster::make(&lab)?;
+pub fn the_example_component_serves_its_pages_and_not_its_token(
+    lab: &Lab,
+    cluster: &Cluster,
+) -> Result<()> {
     cluster.write_examples("components")?;
     std::fs::write(cluster.secrets().join("status_token"), TOKEN)?;
     cluster.commit("Add the status page")?;
-    roll(&cluster)?;
+    roll(cluster)?;
 
     let vps1 = lab.node("vps1");
     let get = |path: &str| {

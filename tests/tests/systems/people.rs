@@ -1,9 +1,10 @@
 //! Accounts, kernel settings and logins.
 
 use anyhow::Result;
+use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec, Node, wait_until};
 
-use super::fixture::{SOON, roll, rolled_out, set, without_services};
+use super::fixture::{SOON, roll, set, without_services};
 
 /// Logs in as this user with the lab's key; returns what the command prints.
 fn login(node: &Node, user: &str, command: &str) -> Result<String> {
@@ -14,8 +15,14 @@ fn login(node: &Node, user: &str, command: &str) -> Result<String> {
 #[test]
 #[ignore = "lab: needs root"]
 fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> {
-    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
-    let cluster = rolled_out(&lab)?;
+    let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
+    let cluster = without_services(&lab)?;
+    roll(&cluster)?;
+    only_valid_users_and_settings_take_effect(&lab, &cluster)?;
+    groups_and_a_shell_are_taken_back_and_those_given_by_hand_stay(&cluster, lab.node("vps1"))
+}
+
+fn only_valid_users_and_settings_take_effect(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let vps1 = lab.node("vps1");
     let key = std::fs::read_to_string(lab.ssh_key().with_extension("pub"))?;
     let mia = format!(
@@ -25,11 +32,11 @@ fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> 
     assert_eq!(login(vps1, "mia", "id -un")?, "");
     let forwards = "sysctl: { net.ipv4.ip_forward: 1 }";
     set(
-        &cluster,
+        cluster,
         "vps1",
         &format!("{{ base: {{ {mia}, {forwards} }} }}"),
     )?;
-    roll(&cluster)?;
+    roll(cluster)?;
     assert_eq!(login(vps1, "mia", "id -un; sudo -n id -u")?, "mia\n0\n");
     assert!(vps1.sh("id -nG mia")?.contains("adm"));
     assert_eq!(vps1.sh("sysctl -n net.ipv4.ip_forward")?, "1");
@@ -37,7 +44,7 @@ fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> 
     // Only the kernel can judge this value: it is refused in the turn, and the node goes back.
     let nonsense = "sysctl: { net.ipv4.ip_forward: maybe }";
     set(
-        &cluster,
+        cluster,
         "vps1",
         &format!("{{ base: {{ {mia}, {nonsense} }} }}"),
     )?;
@@ -51,27 +58,27 @@ fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> 
     // A change that would lock the worker out is refused before a node is touched: because of the
     // definitions …
     let only_mia = format!("{{ base: {{ {mia}, {forwards} }}, sshd: {{ allow_users: [mia] }} }}");
-    set(&cluster, "vps1", &only_mia)?;
+    set(cluster, "vps1", &only_mia)?;
     let said = cluster.says(&["roll", "--yes"])?;
     said.ended(1)
         .names(&["root could not log in", "AllowUsers"]);
     // … and because of a file that exists only on the node.
     let by_hand = "/etc/ssh/sshd_config.d/10-by-hand.conf";
     vps1.sh(&format!("echo 'DenyUsers root' >{by_hand}"))?;
-    set(&cluster, "vps1", &only_mia.replace("[mia]", "[mia, root]"))?;
+    set(cluster, "vps1", &only_mia.replace("[mia]", "[mia, root]"))?;
     let said = cluster.says(&["roll", "--yes"])?;
     said.ended(1).names(&["DenyUsers names it", "vps1"]);
     vps1.sh(&format!("rm {by_hand}"))?;
-    roll(&cluster)?;
+    roll(cluster)?;
     assert_eq!(login(vps1, "mia", "id -un")?, "mia\n");
 
     // A user who is removed from the list can no longer log in; the account and its files stay.
     set(
-        &cluster,
+        cluster,
         "vps1",
         &format!("{{ base: {{ users: [], {forwards} }} }}"),
     )?;
-    roll(&cluster)?;
+    roll(cluster)?;
     assert_eq!(login(vps1, "mia", "id -un")?, "");
     assert!(vps1.sh("id mia")?.contains("mia"));
     assert_eq!(
@@ -81,10 +88,37 @@ fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> 
     Ok(())
 }
 
+fn groups_and_a_shell_are_taken_back_and_those_given_by_hand_stay(
+    cluster: &Cluster,
+    vps1: &Node,
+) -> Result<()> {
+    let after = |users: &str| {
+        set(
+            cluster,
+            "vps1",
+            &format!("{{ base: {{ users: [{users}] }} }}"),
+        )?;
+        roll(cluster)?;
+        vps1.sh(
+            "echo $(id -nG jo.lind | tr ' ' '\\n' | sort) $(getent passwd jo.lind | cut -d : -f 7)",
+        )
+    };
+    let first = "{ name: jo.lind, sudo: true, groups: [adm, docker] }";
+    assert_eq!(after(first)?, "adm docker jo.lind /bin/bash");
+    assert_eq!(vps1.sh("runuser -u jo.lind -- sudo -n id -u")?, "0");
+    vps1.sh("usermod -aG video,audio -s /bin/sh jo.lind")?;
+    let second = "{ name: jo.lind, groups: [adm, audio], shell: /usr/sbin/nologin }";
+    assert_eq!(after(second)?, "adm audio jo.lind video /usr/sbin/nologin");
+    let third = "{ name: jo.lind, groups: [adm] }";
+    assert_eq!(after(third)?, "adm audio jo.lind video /bin/sh");
+    assert_eq!(after("")?, "audio jo.lind video /bin/sh");
+    Ok(())
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn a_rollback_restores_kernel_settings_addresses_and_login_shells() -> Result<()> {
-    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
+    let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
     let vps1 = lab.node("vps1");
     vps1.sh("sysctl -qw net.ipv6.conf.host0.disable_ipv6=0
         ip address add fd81::11/128 dev host0 nodad
@@ -116,37 +150,8 @@ fn a_rollback_restores_kernel_settings_addresses_and_login_shells() -> Result<()
 
 #[test]
 #[ignore = "lab: needs root"]
-fn groups_and_a_shell_are_taken_back_and_those_given_by_hand_stay() -> Result<()> {
-    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
-    let cluster = rolled_out(&lab)?;
-    let vps1 = lab.node("vps1");
-    let after = |users: &str| {
-        set(
-            &cluster,
-            "vps1",
-            &format!("{{ base: {{ users: [{users}] }} }}"),
-        )?;
-        roll(&cluster)?;
-        vps1.sh(
-            "echo $(id -nG jo.lind | tr ' ' '\\n' | sort) $(getent passwd jo.lind | cut -d : -f 7)",
-        )
-    };
-    let first = "{ name: jo.lind, sudo: true, groups: [adm, docker] }";
-    assert_eq!(after(first)?, "adm docker jo.lind /bin/bash");
-    assert_eq!(vps1.sh("runuser -u jo.lind -- sudo -n id -u")?, "0");
-    vps1.sh("usermod -aG video,audio -s /bin/sh jo.lind")?;
-    let second = "{ name: jo.lind, groups: [adm, audio], shell: /usr/sbin/nologin }";
-    assert_eq!(after(second)?, "adm audio jo.lind video /usr/sbin/nologin");
-    let third = "{ name: jo.lind, groups: [adm] }";
-    assert_eq!(after(third)?, "adm audio jo.lind video /bin/sh");
-    assert_eq!(after("")?, "audio jo.lind video /bin/sh");
-    Ok(())
-}
-
-#[test]
-#[ignore = "lab: needs root"]
 fn nobody_comes_in_by_password_whatever_the_image_says() -> Result<()> {
-    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
+    let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
     let vps1 = lab.node("vps1");
     // As cloud-init leaves it where a provider sets a password.
     vps1.sh("cd /etc/ssh/sshd_config.d && echo 'PasswordAuthentication yes' >50-cloud-init.conf
@@ -160,7 +165,8 @@ fn nobody_comes_in_by_password_whatever_the_image_says() -> Result<()> {
     };
     // sshd is away for a moment while it reloads.
     wait_until(SOON, || offered().is_ok_and(|it| it.contains("password")))?;
-    let cluster = rolled_out(&lab)?;
+    let cluster = without_services(&lab)?;
+    roll(&cluster)?;
     let after = offered()?;
     assert!(after.contains("(publickey)"), "{after}");
     let settings = vps1.sh("sshd -T")?;

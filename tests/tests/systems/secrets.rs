@@ -1,10 +1,9 @@
 //! Files that no other user may read, not for an instant.
 
 use anyhow::Result;
-use windlass_tests::cluster::Cluster;
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
-use super::fixture::{SOON, roll};
+use super::fixture::{SOON, roll, without_services};
 
 /// Files with a secret, all below one folder that everyone may enter.
 const VAULT: &str = "name: vault
@@ -44,8 +43,8 @@ with open('/tmp/reader.found', 'w') as told: told.write(' '.join(sorted(found)))
 #[test]
 #[ignore = "lab: needs root"]
 fn no_secret_can_be_read_by_others_for_an_instant() -> Result<()> {
-    let lab = Lab::boot(&LabSpec::only(&["vps1", "homelab"]))?;
-    let cluster = Cluster::make(&lab)?;
+    let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
+    let cluster = without_services(&lab)?;
     let vps1 = lab.node("vps1");
     std::fs::write(cluster.secrets().join("vault_key"), "nobody-may-see this")?;
     cluster.write("components/vault/component.yaml", VAULT)?;
