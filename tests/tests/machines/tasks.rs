@@ -215,7 +215,7 @@ fn timers_and_applications_show_in_status() -> Result<()> {
     let ticks = || wait_until(PATIENCE, || vps1.sh("rm /run/ticks").is_ok());
     ticks()?;
     let table =
-        "blog                        6.8 healthy\nshop         1.4.2 healthy  1.4.2 healthy\n";
+        "blog         -              6.8 healthy\nshop         1.4.2 healthy  1.4.2 healthy\n";
     cluster.says(&["status"])?.ended(0).names(&[table]);
 
     vps1.sh(
