@@ -41,7 +41,7 @@ clusters:
 const DROP_IN: &str = "\
 [Service]
 LoadCredential=hook-secret:/etc/windlass/hook.secret
-WatchdogSec=2
+WatchdogSec=10
 RestartSec=0
 ";
 
