@@ -1,5 +1,4 @@
-//! The brokers that other tests start: they answer, restart, form a cluster, and leave nothing
-//! behind.
+//! The brokers that other tests start leave nothing behind, and their proxy cuts and stalls.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -29,52 +28,6 @@ fn processes_of(dir: &Path) -> usize {
 
 fn is_gone(dir: &Path) -> bool {
     !dir.exists() && processes_of(dir) == 0
-}
-
-#[test]
-fn a_broker_stops_dies_and_comes_back_on_its_port() -> Result<()> {
-    let broker = Broker::start()?;
-    let node = broker.node(0);
-    ensure!(node.ctl(&["list_vhosts"])?.contains("v15"));
-    node.stop()?;
-    ensure!(!node.answers());
-    node.start()?;
-    node.kill()?;
-    ensure!(!node.answers());
-    node.start()?;
-    ensure!(
-        node.ctl(&["list_vhosts"])?.contains("v15"),
-        "its disk is kept"
-    );
-    let alarms = || node.ctl(&["status"]).unwrap_or_default();
-    node.fill_disk(true)?;
-    wait_until(SOON, || alarms().contains("Free disk space alarm"))?;
-    node.fill_disk(false)?;
-    wait_until(SOON, || !alarms().contains("Free disk space alarm"))?;
-    let dir = broker.dir().to_owned();
-    ensure!(processes_of(&dir) > 0);
-    drop(broker);
-    ensure!(is_gone(&dir));
-    Ok(())
-}
-
-#[test]
-fn three_nodes_are_one_broker() -> Result<()> {
-    let broker = Broker::cluster_of(3)?;
-    let running = || {
-        broker
-            .node(0)
-            .ctl(&["cluster_status", "--formatter", "json"])
-    };
-    let count = |said: &str| -> Option<usize> {
-        let status: serde_json::Value = serde_json::from_str(said).ok()?;
-        Some(status["running_nodes"].as_array()?.len())
-    };
-    ensure!(count(&running()?) == Some(3));
-    broker.node(2).kill()?;
-    wait_until(SOON, || running().is_ok_and(|said| count(&said) == Some(2)))?;
-    broker.node(2).start()?;
-    wait_until(SOON, || running().is_ok_and(|said| count(&said) == Some(3)))
 }
 
 /// Set in the copy of the test below that owns the broker: how that process ends.

@@ -63,42 +63,41 @@ fn ends_well(lab: &Lab, cluster: &Cluster, text: &str) -> anyhow::Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_clock_that_jumps_in_mid_roll_changes_nothing() -> anyhow::Result<()> {
+fn a_clock_that_jumps_neither_ends_nor_delays_a_roll() -> anyhow::Result<()> {
     let lab = two_machines()?;
     let cluster = Cluster::with_note(&lab)?;
     let clock = Clock::new(&cluster)?;
+    in_mid_roll(&lab, &cluster, &clock)?;
+    between_two_workers(&lab, &cluster, &clock)
+}
+
+fn in_mid_roll(lab: &Lab, cluster: &Cluster, clock: &Clock) -> anyhow::Result<()> {
     for (text, offset) in [("tomorrow", "+1d"), ("yesterday", "-1d")] {
         clock.set("+0")?;
         cluster.note(text, 1)?;
-        let roll = clock.roll_until_turn(&cluster, lab.node("homelab"))?;
+        let roll = clock.roll_until_turn(cluster, lab.node("homelab"))?;
         clock.set(offset)?;
         roll.finish()?.ended(0).names(&["Rolled out"]);
-        ends_well(&lab, &cluster, text)?;
+        ends_well(lab, cluster, text)?;
     }
     Ok(())
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn a_clock_that_was_set_between_two_workers_neither_ends_nor_delays_the_roll() -> anyhow::Result<()>
-{
-    let lab = two_machines()?;
-    let cluster = Cluster::with_note(&lab)?;
-    let clock = Clock::new(&cluster)?;
-    let mut held = "first";
-    for (text, offset) in [("tomorrow", "+1d"), ("yesterday", "-1d")] {
+fn between_two_workers(lab: &Lab, cluster: &Cluster, clock: &Clock) -> anyhow::Result<()> {
+    let mut held = "yesterday";
+    for (text, offset) in [("later", "+1d"), ("earlier", "-1d")] {
         clock.set("+0")?;
         cluster.note(text, 1)?;
-        clock.roll_until_turn(&cluster, lab.node("vps1"))?.kill()?;
+        clock.roll_until_turn(cluster, lab.node("vps1"))?.kill()?;
         clock.set(offset)?;
         // The next roll ends the one that it finds. That the node went back by itself does not keep
         // it from trying again.
-        let said = clock.roll(&cluster)?;
+        let said = clock.roll(cluster)?;
         match said.code {
             Some(0) => held = text,
             _ => drop(said.ended(1).names(&["Rolled back"])),
         }
-        ends_well(&lab, &cluster, held)?;
+        ends_well(lab, cluster, held)?;
     }
     Ok(())
 }

@@ -64,8 +64,13 @@ fn begin() -> anyhow::Result<(Lab, Cluster, Worker)> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_worker_killed_on_the_way_out_is_followed_by_one_that_ends_the_roll() -> anyhow::Result<()> {
+fn a_killed_worker_is_followed_by_one_that_ends_the_roll() -> anyhow::Result<()> {
     let (lab, cluster, mut worker) = begin()?;
+    on_the_way_back(&lab, &cluster, &mut worker)?;
+    on_the_way_out(&lab, &cluster, &mut worker)
+}
+
+fn on_the_way_out(lab: &Lab, cluster: &Cluster, worker: &mut Worker) -> anyhow::Result<()> {
     let mut held = "slow".to_owned();
     for (node, says, untouched) in [
         ("vps1", "checks it", true),
@@ -76,36 +81,32 @@ fn a_worker_killed_on_the_way_out_is_followed_by_one_that_ends_the_roll() -> any
         ("vps1", "is probed", false),
     ] {
         let text = format!("{node} {says}").replace(' ', "-");
-        let outcome = killed_when(&cluster, &mut worker, node, says, &text)?;
+        let outcome = killed_when(cluster, worker, node, says, &text)?;
         match outcome.as_str() {
             "rolled-out" => held = text,
             // The turn under way may have ended with its worker, but no other node goes back.
             "rolled-back" => assert!(!untouched, "{text}"),
             other => panic!("{text}: {other}"),
         }
-        cluster.notes(&lab, &held)?;
-        cluster.is_whole(&lab)?;
+        cluster.notes(lab, &held)?;
+        cluster.is_whole(lab)?;
     }
     Ok(())
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn a_worker_killed_on_the_way_back_is_followed_by_one_that_goes_all_the_way() -> anyhow::Result<()>
-{
-    let (lab, cluster, mut worker) = begin()?;
+fn on_the_way_back(lab: &Lab, cluster: &Cluster, worker: &mut Worker) -> anyhow::Result<()> {
     lab.node("vps1").sh("touch /root/bad")?;
     for node in ["vps1", "homelab"] {
         let text = format!("bad-{node}");
-        let outcome = killed_when(&cluster, &mut worker, node, "rolls back", &text)?;
+        let outcome = killed_when(cluster, worker, node, "rolls back", &text)?;
         assert_eq!(outcome, "rolled-back", "{node}");
-        cluster.notes(&lab, "slow")?;
-        cluster.is_whole(&lab)?;
+        cluster.notes(lab, "slow")?;
+        cluster.is_whole(lab)?;
         let report = worker.report(&cluster.head()?)?.expect("it was told");
         assert_eq!(report.value["failure"]["step"], "gates", "{}", report.text);
         assert!(worker.is_quarantined(&report)?, "{}", report.text);
     }
-    Ok(())
+    lab.node("vps1").sh("rm /root/bad").map(drop)
 }
 
 #[test]

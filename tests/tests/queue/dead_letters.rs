@@ -17,14 +17,18 @@ use windlass_tests::lab::wait_until;
 
 use super::fixture::{BrokerFixture, SOON, cluster, event, on_each_broker, take};
 
-on_each_broker!(
-    what_this_version_cannot_read_is_put_aside,
-    what_nobody_ever_answers_is_given_up_by_the_broker,
-    programs_that_read_at_once_each_see_all_letters,
-    letters_are_read_and_dropped_without_the_lock_queue_and_on_a_full_disk,
-);
+on_each_broker!(dead_letters_are_kept_read_and_dropped);
 
 const LONG: Duration = Duration::from_secs(60);
+
+/// Each step has its own vhosts and databases.
+async fn dead_letters_are_kept_read_and_dropped(version: Version) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    what_this_version_cannot_read_is_put_aside(&place).await?;
+    what_nobody_ever_answers_is_given_up_by_the_broker(&place).await?;
+    programs_that_read_at_once_each_see_all_letters(&place).await?;
+    letters_are_read_and_dropped_without_the_lock_queue_and_on_a_full_disk(&place).await
+}
 
 /// A sender that is not Windlass.
 pub struct Stranger {
@@ -107,8 +111,7 @@ fn holds(node: &BrokerNode, queue: &str, wanted: u32) -> Result<()> {
     waited.with_context(|| format!("{line} is not so: {listed}"))
 }
 
-async fn what_this_version_cannot_read_is_put_aside(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn what_this_version_cannot_read_is_put_aside(place: &BrokerFixture) -> Result<()> {
     let queue = place.queue(&place.broker.url("v0"), "w", LONG)?;
     queue.publish(&event("first")).await?;
     let lease = take(&queue).await?;
@@ -220,10 +223,9 @@ pub async fn dead(queue: &AmqpQueue, wanted: usize) -> Result<Vec<QueueEntry>> {
     Ok(dead)
 }
 
-async fn what_nobody_ever_answers_is_given_up_by_the_broker(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn what_nobody_ever_answers_is_given_up_by_the_broker(place: &BrokerFixture) -> Result<()> {
     // A worker whose leases expire at once.
-    let queue = place.queue(&place.broker.url("v0"), "w", Duration::from_millis(5))?;
+    let queue = place.queue(&place.broker.url("v1"), "w1", Duration::from_millis(5))?;
     queue.publish(&event("poison")).await?;
     let cluster = cluster();
     let mut taken = 0;
@@ -254,9 +256,8 @@ async fn leave_three_letters(queue: &AmqpQueue, url: &str) -> Result<()> {
     Ok(())
 }
 
-async fn programs_that_read_at_once_each_see_all_letters(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let url = place.broker.url("v0");
+async fn programs_that_read_at_once_each_see_all_letters(place: &BrokerFixture) -> Result<()> {
+    let url = place.broker.url("v2");
     let first = place.queue(&url, "first", LONG)?;
     leave_three_letters(&first, &url).await?;
     let others = [place.queue(&url, "2", LONG)?, place.queue(&url, "3", LONG)?];
@@ -283,13 +284,12 @@ async fn programs_that_read_at_once_each_see_all_letters(version: Version) -> Re
 }
 
 async fn letters_are_read_and_dropped_without_the_lock_queue_and_on_a_full_disk(
-    version: Version,
+    place: &BrokerFixture,
 ) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let (url, node) = (place.broker.url("v0"), place.broker.node(0));
-    let queue = place.queue(&url, "w", LONG)?;
+    let (url, node) = (place.broker.url("v3"), place.broker.node(0));
+    let queue = place.queue(&url, "w3", LONG)?;
     leave_three_letters(&queue, &url).await?;
-    node.ctl(&["delete_queue", "--vhost", "v0", "windlass.v1.readers"])?;
+    node.ctl(&["delete_queue", "--vhost", "v3", "windlass.v1.readers"])?;
     ensure!(queue.dead_letters(100).await?.len() == 3);
 
     node.fill_disk(true)?;

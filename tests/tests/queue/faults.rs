@@ -11,13 +11,19 @@ use super::fixture::{BrokerFixture, SOON, cluster, event, on_each_broker, take};
 
 on_each_broker!(
     stopped_and_killed_and_started_again_it_has_every_event,
-    a_cut_connection_is_made_anew_and_its_work_goes_on,
-    a_full_disk_delays_and_lets_answers_through,
-    a_deleted_queue_is_declared_again,
-    another_node_of_the_broker_is_tried_when_one_is_away,
+    no_fault_of_a_running_broker_loses_an_event,
 );
 
 const LONG: Duration = Duration::from_secs(60);
+
+/// Each step has its own vhosts and databases.
+async fn no_fault_of_a_running_broker_loses_an_event(version: Version) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    a_deleted_queue_is_declared_again(&place).await?;
+    a_cut_connection_is_made_anew_and_its_work_goes_on(&place).await?;
+    another_node_of_the_broker_is_tried_when_one_is_away(&place).await?;
+    a_full_disk_delays_and_lets_answers_through(&place).await
+}
 
 /// Waits for a condition of the queue.
 pub async fn until<F: Future<Output = bool>>(
@@ -85,10 +91,9 @@ async fn worked_on_after(queue: &AmqpQueue, id: &str) -> Result<()> {
     worked_on(queue, id).await
 }
 
-async fn a_cut_connection_is_made_anew_and_its_work_goes_on(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn a_cut_connection_is_made_anew_and_its_work_goes_on(place: &BrokerFixture) -> Result<()> {
     let proxy = Proxy::to(place.broker.node(0).address())?;
-    let queue = place.queue(&place.broker.url_at(proxy.port(), "v0"), "w", LONG)?;
+    let queue = place.queue(&place.broker.url_at(proxy.port(), "v2"), "w2", LONG)?;
     queue.publish(&event("first")).await?;
     let lease = take(&queue).await?;
     proxy.drop_connections();
@@ -122,9 +127,8 @@ async fn a_cut_connection_is_made_anew_and_its_work_goes_on(version: Version) ->
     Ok(())
 }
 
-async fn a_full_disk_delays_and_lets_answers_through(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let queue = place.queue(&place.broker.url("v0"), "w", LONG)?;
+async fn a_full_disk_delays_and_lets_answers_through(place: &BrokerFixture) -> Result<()> {
+    let queue = place.queue(&place.broker.url("v4"), "w4", LONG)?;
     queue.publish(&event("before")).await?;
     let lease = take(&queue).await?;
     place.broker.node(0).fill_disk(true)?;
@@ -142,8 +146,7 @@ async fn a_full_disk_delays_and_lets_answers_through(version: Version) -> Result
     Ok(())
 }
 
-async fn a_deleted_queue_is_declared_again(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn a_deleted_queue_is_declared_again(place: &BrokerFixture) -> Result<()> {
     let queue = place.queue(&place.broker.url("v0"), "w", LONG)?;
     worked_on_after(&queue, "before").await?;
     let node = place.broker.node(0);
@@ -177,14 +180,13 @@ async fn a_deleted_queue_is_declared_again(version: Version) -> Result<()> {
     Ok(())
 }
 
-async fn another_node_of_the_broker_is_tried_when_one_is_away(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn another_node_of_the_broker_is_tried_when_one_is_away(place: &BrokerFixture) -> Result<()> {
     // Two addresses of one node look like two nodes to a worker.
     let address = place.broker.node(0).address();
     let (one, other) = (Proxy::to(address)?, Proxy::to(address)?);
-    let mut settings = Settings::new(&place.broker.url_at(one.port(), "v0"))?;
+    let mut settings = Settings::new(&place.broker.url_at(one.port(), "v3"))?;
     settings.also_at(&format!("127.0.0.1:{}", other.port()))?;
-    let queue = AmqpQueue::start(settings, place.store("w")?, LONG);
+    let queue = AmqpQueue::start(settings, place.store("w3")?, LONG);
     worked_on_after(&queue, "through the first").await?;
     ensure!(other.connections() == 0);
     one.cut();

@@ -11,15 +11,19 @@ use super::dead_letters::{Stranger, dead};
 use super::faults::until;
 use super::fixture::{BrokerFixture, cluster, event, on_each_broker, take};
 
-on_each_broker!(
-    a_full_queue_holds_up_no_other_and_nothing_is_sent_twice,
-    what_another_version_left_is_put_aside_and_stops_nothing,
-    its_figures_are_those_of_the_queues,
-);
+on_each_broker!(events_are_sent_once_and_counted);
 
 const LONG: Duration = Duration::from_secs(60);
 /// More than are sent at once.
 const MANY: usize = 500;
+
+/// Each step has its own vhosts and databases.
+async fn events_are_sent_once_and_counted(version: Version) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    a_full_queue_holds_up_no_other_and_nothing_is_sent_twice(&place).await?;
+    what_another_version_left_is_put_aside_and_stops_nothing(&place).await?;
+    its_figures_are_those_of_the_queues(&place).await
+}
 
 fn of_full(id: &str) -> Result<Event> {
     let full: ClusterName = "full".parse()?;
@@ -29,8 +33,9 @@ fn of_full(id: &str) -> Result<Event> {
     })
 }
 
-async fn a_full_queue_holds_up_no_other_and_nothing_is_sent_twice(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn a_full_queue_holds_up_no_other_and_nothing_is_sent_twice(
+    place: &BrokerFixture,
+) -> Result<()> {
     let (node, url) = (place.broker.node(0), place.broker.url("v0"));
     let queue = place.queue(&url, "w", LONG)?;
     queue.publish(&of_full("first")?).await?;
@@ -74,9 +79,10 @@ async fn a_full_queue_holds_up_no_other_and_nothing_is_sent_twice(version: Versi
     Ok(())
 }
 
-async fn what_another_version_left_is_put_aside_and_stops_nothing(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let store = place.store("w")?;
+async fn what_another_version_left_is_put_aside_and_stops_nothing(
+    place: &BrokerFixture,
+) -> Result<()> {
+    let store = place.store("w1")?;
     let newer = serde_json::to_string(&event("newer"))?.replace("moved.v1", "moved.v9");
     for (id, body) in [("newer", newer), ("torn", "{\"id".to_owned())] {
         let left = store.call(move |connection| {
@@ -87,7 +93,7 @@ async fn what_another_version_left_is_put_aside_and_stops_nothing(version: Versi
         });
         left.await?;
     }
-    let queue = place.queue(&place.broker.url("v0"), "w", LONG)?;
+    let queue = place.queue(&place.broker.url("v1"), "w1", LONG)?;
     queue.publish(&event("after")).await?;
     ensure!(take(&queue).await?.event.id == "after");
     let dead = dead(&queue, 2).await?;
@@ -105,9 +111,8 @@ async fn what_another_version_left_is_put_aside_and_stops_nothing(version: Versi
     Ok(())
 }
 
-async fn its_figures_are_those_of_the_queues(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let queue = place.queue(&place.broker.url("v0"), "w", LONG)?;
+async fn its_figures_are_those_of_the_queues(place: &BrokerFixture) -> Result<()> {
+    let queue = place.queue(&place.broker.url("v2"), "w2", LONG)?;
     let events = ["dead", "delayed", "held", "ready"].map(event);
     for event in &events {
         queue.publish(event).await?;

@@ -13,12 +13,18 @@ use windlass_tests::broker::{Proxy, Version};
 use super::fixture::{BrokerFixture, SOON, cluster, on_each_broker};
 
 on_each_broker!(
-    one_worker_at_a_time_and_each_knows_what_was_put,
-    who_was_cut_off_changes_nothing_any_more,
-    an_interrupted_opening_holds_no_lock,
+    the_records_have_one_holder_at_a_time,
     what_was_put_outlives_the_broker,
-    those_who_wait_for_it_have_it_one_after_the_other,
 );
+
+/// Each step has its own vhost.
+async fn the_records_have_one_holder_at_a_time(version: Version) -> Result<()> {
+    let place = BrokerFixture::start(version)?;
+    one_worker_at_a_time_and_each_knows_what_was_put(&place).await?;
+    who_was_cut_off_changes_nothing_any_more(&place).await?;
+    an_interrupted_opening_holds_no_lock(&place).await?;
+    those_who_wait_for_it_have_it_one_after_the_other(&place).await
+}
 
 fn shared_store(url: &str) -> Result<BrokerSharedStore> {
     Ok(BrokerSharedStore::new(Settings::new(url)?, cluster()))
@@ -52,8 +58,7 @@ fn pair(key: &str, text: &str) -> (String, String) {
     (key.to_owned(), text.to_owned())
 }
 
-async fn one_worker_at_a_time_and_each_knows_what_was_put(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn one_worker_at_a_time_and_each_knows_what_was_put(place: &BrokerFixture) -> Result<()> {
     let url = place.broker.url("v0");
     let (one, other) = (shared_store(&url)?, shared_store(&url)?);
     let mut open = opened(&one).await?;
@@ -88,13 +93,12 @@ async fn one_worker_at_a_time_and_each_knows_what_was_put(version: Version) -> R
 }
 
 /// The broker has dropped a worker's connection, and the worker continues.
-async fn who_was_cut_off_changes_nothing_any_more(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
+async fn who_was_cut_off_changes_nothing_any_more(place: &BrokerFixture) -> Result<()> {
     let proxy = Proxy::to(place.broker.node(0).address())?;
-    let through = place.broker.url_at(proxy.port(), "v0");
+    let through = place.broker.url_at(proxy.port(), "v1");
     let (cut, other) = (
         shared_store(&through)?,
-        shared_store(&place.broker.url("v0"))?,
+        shared_store(&place.broker.url("v1"))?,
     );
     let mut open = opened(&cut).await?;
     put(&mut open, "certificate blog", "before").await?;
@@ -116,9 +120,8 @@ async fn who_was_cut_off_changes_nothing_any_more(version: Version) -> Result<()
 }
 
 /// Gives up at each point at which the opening waits for the broker.
-async fn an_interrupted_opening_holds_no_lock(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let store = shared_store(&place.broker.url("v0"))?;
+async fn an_interrupted_opening_holds_no_lock(place: &BrokerFixture) -> Result<()> {
+    let store = shared_store(&place.broker.url("v2"))?;
     for polls in 1..=40 {
         let (mut opening, mut left) = (store.open(), polls);
         poll_fn(|context| {
@@ -180,11 +183,10 @@ async fn what_was_put_outlives_the_broker(version: Version) -> Result<()> {
 }
 
 /// Each worker adds one to the number that it finds.
-async fn those_who_wait_for_it_have_it_one_after_the_other(version: Version) -> Result<()> {
-    let place = BrokerFixture::start(version)?;
-    let own = shared_store(&place.broker.url("v0"))?;
+async fn those_who_wait_for_it_have_it_one_after_the_other(place: &BrokerFixture) -> Result<()> {
+    let own = shared_store(&place.broker.url("v3"))?;
     let adding = |times: usize| {
-        let own = shared_store(&place.broker.url("v0"));
+        let own = shared_store(&place.broker.url("v3"));
         async move {
             let own = own?;
             for _ in 0..times {

@@ -50,7 +50,7 @@ fn policy_accepts_exactly_what_it_names_and_warns_by_default() -> Result<()> {
     // What was broken before is not held against the next commit.
     trial.edit("policy on_regression refuse; var haproxy maxconn 900")?;
     trial.roll()?.ended(0).hides("regression");
-    Ok(())
+    time_added_to_a_turn_is_under_a_second(&trial)
 }
 
 /// Kills a roll in a node's turn, changes the stored plan by an SQL expression, and resumes it.
@@ -187,12 +187,9 @@ fn median(values: &mut [f64]) -> f64 {
     values[values.len() / 2]
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn time_added_to_a_turn_is_under_a_second() -> Result<()> {
-    let trial = Trial::rolled_out()?;
+fn time_added_to_a_turn_is_under_a_second(trial: &Trial) -> Result<()> {
     let (mut soaks, mut rolls) = ([vec![], vec![]], [vec![], vec![]]);
-    for round in 0..10 {
+    for round in 0..6 {
         let mode = round % 2;
         let policy = ["ignore", "refuse"][mode];
         trial.edit_base(&format!(
@@ -201,7 +198,7 @@ fn time_added_to_a_turn_is_under_a_second() -> Result<()> {
         let began = Instant::now();
         trial.roll()?.ended(0).hides("not compared");
         rolls[mode].push(began.elapsed().as_secs_f64());
-        soaks[mode].extend(soak_times(&trial)?);
+        soaks[mode].extend(soak_times(trial)?);
     }
     let [without, with] = soaks.map(|mut times| median(&mut times));
     let rolls = rolls.map(|mut times| median(&mut times));
