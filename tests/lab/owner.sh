@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # The ways into a lab with an installed worker. Needs LAB, its number, and WORKER, the worker's node.
 shopt -s inherit_errexit
+# shellcheck source=tests/lab/wait.sh
+. "$(dirname "${BASH_SOURCE[0]}")/wait.sh"
 
 DIR=/run/windlass-lab/$LAB
 # The owner's home folder. It is on the disk, and goes with the lab.
@@ -23,12 +25,10 @@ contains() {
 
 # eventually SECONDS COMMAND...: `set -e` does not apply within the command.
 eventually() {
-    local end=$((SECONDS + $1)) printed
-    until printed=$("${@:2}" 2>&1); do
-        ((SECONDS < end)) || fail "${*:2}: still fails after $1 s: $printed" || return
-        sleep 3
-    done
+    local printed
+    keep_trying "$1" 3 keep_printed "${@:2}" || fail "${*:2}: still fails after $1 s: $printed"
 }
+keep_printed() { printed=$("$@" 2>&1); }
 
 public() { echo "10.81.$LAB.1${1#vps}"; }
 root_of() { echo "$DIR/nodes/$1/root"; }

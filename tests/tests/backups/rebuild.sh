@@ -24,13 +24,9 @@ roles() { sed -i "s/^roles: .*/roles: [wireguard, $2]/" "nodes/$1.yaml"; }
 commit() { "$PROGRAM" secret make >/dev/null && git add --all && git commit -qm "$1"; }
 registry() { echo "10.8.0.${vps1:?}" | cut -d . -f 1-3,7 | sed 's/$/:5000/'; }
 
-eventually() {
-    local deadline=$((SECONDS + 400))
-    until "$@" >/dev/null 2>&1; do
-        [ $SECONDS -lt $deadline ] || { "$@"; return; }
-        sleep 2
-    done
-}
+# shellcheck source=tests/lab/wait.sh
+. "$project/tests/lab/wait.sh"
+eventually() { keep_trying 400 2 "$@" >/dev/null 2>&1 || "$@"; }
 
 visit() { # visit EDGE PATH [OPTION…]
     curl --noproxy '*' -fsS --max-time 30 --cacert "$WINDLASS_CA_FILE" --resolve "shop.$DOMAIN:443:${!1}" "${@:3}" "https://shop.$DOMAIN$2"

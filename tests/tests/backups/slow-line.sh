@@ -4,13 +4,9 @@ set -euo pipefail
 mail=/srv/backups/folder/vps1_mail
 record=/var/lib/windlass/tasks/backup-store.pull
 
-eventually() {
-    local end=$((SECONDS + 90))
-    until "$@"; do
-        [ $SECONDS -lt $end ] || { echo "never: $*; the task: $(cat $record/last)" >&2; exit 1; }
-        sleep 0.5
-    done
-}
+# shellcheck source=tests/lab/wait.sh
+. /run/wait.sh
+eventually() { keep_trying 90 0.5 "$@" || { echo "never: $*; the task: $(cat $record/last)" >&2; exit 1; }; }
 snapshots() { echo /srv/backups/galera/vps1/2*; }
 differ_from() { [ "$(snapshots)" != "$1" ]; }
 galera_is_pulled() { for _ in $(seq "$1"); do eventually differ_from "$(snapshots)"; done; }

@@ -23,6 +23,7 @@ fn deploy(cluster: &BackedUp, engine: &str, stack: &str) -> Result<()> {
     let home = cluster.lab.node("vps1").root().join("root");
     fs::copy(image.out.trim(), home.join("image.tar"))?;
     fs::copy(file(&format!("stacks/{engine}.sh")), home.join("steps.sh"))?;
+    fs::write(home.join("wait.sh"), include_str!("../../lab/wait.sh"))?;
     for name in ["common.sh", "awkward.sql"] {
         fs::copy(file(&format!("stacks/{name}")), home.join(name))?;
     }

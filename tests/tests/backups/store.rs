@@ -69,6 +69,8 @@ fn a_slow_folder_delays_nothing(it: &BackedUp) -> Result<()> {
     let (vps, home) = (it.lab.node("vps1"), it.lab.node("homelab"));
     let script = std::fs::read_to_string(file("slow-line.sh"))?;
     home.sh(&format!("cat >/run/slow-line <<'SCRIPT'\n{script}SCRIPT"))?;
+    let wait = include_str!("../../lab/wait.sh");
+    home.sh(&format!("cat >/run/wait.sh <<'SCRIPT'\n{wait}SCRIPT"))?;
     home.sh("bash /run/slow-line begin")?;
     vps.sh("head -c 12M /dev/urandom >/srv/huge; mv /srv/huge /srv/mail")?;
     home.sh("bash /run/slow-line scheduled")?;

@@ -152,8 +152,9 @@ pub fn logs(worker: &Worker, skipped: usize, words: &str) -> Result<()> {
 pub fn step(node: &Node, command: &str) -> Result<String> {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/members/steps.sh");
     let functions = std::fs::read_to_string(path)?;
+    let wait = include_str!("../../lab/wait.sh");
     eprintln!("{}: {command}", node.name());
-    node.sh(&format!("cat >/run/steps.sh <<'END'\n{functions}END"))?;
+    node.sh(&format!("cat >/run/steps.sh <<'END'\n{wait}{functions}END"))?;
     node.sh(&format!(". /run/steps.sh; {command}"))
 }
 

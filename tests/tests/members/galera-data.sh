@@ -15,13 +15,9 @@ gives() { [ "$(sql "$1" "$2")" = "$3" ]; }
 has() { gives "$@" || fail "$1: $2: $(sql "$1" "$2") instead of $3"; }
 all_have() { for node in vps1 vps2 vps3; do has $node "$@"; done; }
 
-eventually() {
-    local deadline=$((SECONDS + 90))
-    until "$@" 2>/dev/null; do
-        [ $SECONDS -lt $deadline ] || fail "never true: $*"
-        sleep 1
-    done
-}
+# shellcheck source=tests/lab/wait.sh
+. "$(dirname "$0")/../../lab/wait.sh"
+eventually() { keep_trying 90 1 "$@" 2>/dev/null || fail "never true: $*"; }
 
 # windlass STATUS ARGUMENT...: leaves the output in $said, on one line.
 windlass() {

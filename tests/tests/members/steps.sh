@@ -6,13 +6,8 @@ sql() { timeout 60 mariadb -NBe "$1"; }
 wsrep_is() { [ "$(sql "SHOW STATUS LIKE 'wsrep_$1'" 2>/dev/null | cut -f 2)" = "$2" ]; }
 fail() { journalctl -n 60 -u mariadb -u windlass-galera-guard >&2; echo "$*" >&2; exit 1; }
 
-eventually() {
-    deadline=$(($(date +%s) + 120))
-    until "$@"; do
-        [ "$(date +%s)" -lt "$deadline" ] || fail "never true: $*"
-        sleep 1
-    done
-}
+# fixture.rs puts lab/wait.sh before this file.
+eventually() { keep_trying 120 1 "$@" || fail "never true: $*"; }
 
 synced() { eventually wsrep_is local_state_comment Synced; }
 two_have_the_quorum() { wsrep_is cluster_size 2 && wsrep_is cluster_weight 2 && return; fail "no quorum of two"; }

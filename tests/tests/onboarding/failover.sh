@@ -15,13 +15,9 @@ enter_records() { tee /dev/stderr | $ENTER_RECORDS; }
 others() { printf '%s\n' vps1 vps2 vps3 | grep -vx "$node"; }
 is_healthy() { windlass status 2>&1 | has 'All healthy'; }
 
-eventually() {
-    local deadline=$((SECONDS + 400))
-    until "$@" >/dev/null 2>&1; do
-        ((SECONDS < deadline)) || { "$@"; return; }
-        sleep 3
-    done
-}
+# shellcheck source=tests/lab/wait.sh
+. "$lab/wait.sh"
+eventually() { keep_trying 400 3 "$@" >/dev/null 2>&1 || "$@"; }
 
 # visit SITE PATH [OPTION...]: unlike a browser, it tries only the first address.
 visit() {

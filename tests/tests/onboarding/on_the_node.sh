@@ -16,13 +16,9 @@ status() { ssh "admin@$NODE" sudo windlass status; }
 # The text on standard input matches, however it is wrapped.
 has() { tee -a /dev/stderr | tr -s '\n ' ' ' | grep -E -- "$1" >/dev/null; }
 
-eventually() {
-    local deadline=$((SECONDS + 300))
-    until "$@" >/dev/null 2>&1; do
-        ((SECONDS < deadline)) || { status || true; exit 1; }
-        sleep 3
-    done
-}
+# shellcheck source=tests/lab/wait.sh
+. "$here/../../lab/wait.sh"
+eventually() { keep_trying 300 3 "$@" >/dev/null 2>&1 || { status || true; exit 1; }; }
 
 prepare() {
     local release

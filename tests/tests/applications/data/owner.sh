@@ -27,13 +27,9 @@ is() {
     [ "$found" = "$1" ] || fail "${*:2} printed '$found', not '$1'"
 }
 
-eventually() {
-    local deadline=$((SECONDS + 90))
-    until "$@"; do
-        [ "$SECONDS" -lt "$deadline" ] || fail "never: $*"
-        sleep 1
-    done
-}
+# shellcheck source=tests/lab/wait.sh
+. "$project/tests/lab/wait.sh"
+eventually() { keep_trying 90 1 "$@" || fail "never: $*"; }
 
 # fails COMMAND...: keeps the output for `names`.
 fails() {

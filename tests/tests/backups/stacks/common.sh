@@ -2,13 +2,9 @@
 # What the steps in postgres.sh and mariadb.sh share. They run on the node.
 set -euo pipefail
 
-eventually() {
-    local deadline=$((SECONDS + 180))
-    until "$@"; do
-        [ $SECONDS -lt $deadline ] || return
-        sleep 0.5
-    done
-}
+# shellcheck source=tests/lab/wait.sh
+. /root/wait.sh
+eventually() { keep_trying 180 0.5 "$@"; }
 
 # prints TEXT COMMAND...
 prints() { [ "$("${@:2}")" = "$1" ]; }
