@@ -23,6 +23,8 @@ start_hub() {
 
 publish_sources() {
     cp -r "$lab"/applications/* .
+    # A database login for each visit and health check is costly on the lab's shared processors.
+    echo 'DATABASES["default"].update(CONN_MAX_AGE=60, CONN_HEALTH_CHECKS=True)' >>board/board/settings.py
     mkdir theme
     printf 'a { }\r\n' >theme/site.css
     head -c 20M /dev/urandom >links/film
