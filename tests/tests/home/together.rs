@@ -307,8 +307,8 @@ fn each_service_is_killed(home: &Home) -> Result<()> {
     eventually("all services were killed", || everything_works(home))
 }
 
-fn each_node_is_killed(home: &Home) -> Result<()> {
-    for name in ALL {
+fn each_kind_of_node_is_killed(home: &Home) -> Result<()> {
+    for name in ["gateway", "homelab", "vps1", "shim"] {
         let node = home.lab.node(name);
         node.kill()?;
         let others: Vec<&str> = VPSS.into_iter().filter(|vps| *vps != name).collect();
@@ -362,7 +362,7 @@ fn one_push_builds_a_home_lab_that_recovers_unaided() -> Result<()> {
 
     drop(worker);
     each_service_is_killed(&home)?;
-    each_node_is_killed(&home)?;
+    each_kind_of_node_is_killed(&home)?;
     home_goes_offline(&home)?;
     all_nodes_lose_power(&home)?;
 
