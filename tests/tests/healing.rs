@@ -1,20 +1,34 @@
 //! The whole stack recovers from each fault within five minutes, under write load, with every
 //! acknowledged row and file, and with the right alerts. `lab/stack/healing.sh` has the checks.
 //!
-//! A fault is named by words, such as `node vps1` or `service vps2 mariadb`. `WINDLASS_FAULTS`
-//! replaces a test's faults with a list, separated by commas.
+//! A fault is named by words, such as `node vps1`, `service vps2 mariadb` or
+//! `power during image vps2`. `WINDLASS_FAULTS` replaces a test's faults with a list, separated by
+//! commas.
 
 use std::env;
+use std::fs::{self, File};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use sha2::{Digest as _, Sha256};
-use windlass_tests::lab::Node;
+use windlass_tests::cluster::{Said, program};
+use windlass_tests::lab::{Lab, Node};
 use windlass_tests::whole_stack::{NODES, VPSS, WholeStack};
 
 const RECOVERY_LIMIT: Duration = Duration::from_mins(5);
-/// See `push_change`.
-const CHANGES: [&str; 3] = ["image", "firewall", "record"];
+/// The demo's tour loses a VPS. The words after `during` are the arguments of `push_change`.
+const MACHINE_FAULTS: [&str; 10] = [
+    "node gateway",
+    "node homelab",
+    "node control",
+    "partition vps1",
+    "offline",
+    "node control during firewall vps1",
+    "offline during image vps2",
+    "power",
+    "power during record vps2",
+    "replace vps1",
+];
 
 pub struct Trial<'a> {
     stack: &'a mut WholeStack,
@@ -36,9 +50,12 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// With a `change`, the fault strikes while that is being rolled out.
-    fn play(&mut self, fault: &str, change: Option<&str>) -> Result<()> {
-        println!("\n== {fault}");
+    fn play(&mut self, name: &str) -> Result<()> {
+        println!("\n== {name}");
+        let (fault, change) = match name.split_once(" during ") {
+            Some((fault, change)) => (fault, Some(change)),
+            None => (name, None),
+        };
         let words: Vec<&str> = fault.split(' ').collect();
         self.stack.show("before_fault")?;
         self.stack.show(&match change {
@@ -66,7 +83,7 @@ impl<'a> Trial<'a> {
         let recovered = self.stack.show("recovers");
         recovered.with_context(|| format!("after {fault}; failed earlier: {:?}", self.failed))?;
         let time = began.elapsed();
-        let result = format!("{fault}: back after {} s", time.as_secs());
+        let result = format!("{name}: back after {} s", time.as_secs());
         println!("{result}");
         if time > RECOVERY_LIMIT {
             self.failed.push(result);
@@ -85,7 +102,9 @@ impl<'a> Trial<'a> {
     fn cause(&self, fault: &[&str]) -> Result<()> {
         let lab = &self.stack.lab;
         match fault {
-            ["service", node, name] => self.stack.show(&format!("kill_service {node} {name}")),
+            ["service", words @ ..] => self
+                .stack
+                .show(&format!("kill_services {}", words.join(" "))),
             ["node" | "replace", node] => lab.node(node).kill(),
             ["partition", vps] => {
                 let others: Vec<&str> = VPSS.into_iter().filter(|other| other != vps).collect();
@@ -117,18 +136,14 @@ impl<'a> Trial<'a> {
 
     fn services(&self) -> Result<Vec<String>> {
         let listed = self.stack.sh("service_faults")?;
-        ensure!(listed.contains("mariadb"), "{listed}");
+        ensure!(listed.contains("consul"), "{listed}");
         Ok(listed.lines().map(str::to_owned).collect())
     }
 
     pub fn play_all(mut self, faults: &[String]) -> Result<()> {
         for fault in chosen(faults) {
-            self.play(&fault, None)?;
+            self.play(&fault)?;
         }
-        self.finish()
-    }
-
-    fn finish(self) -> Result<()> {
         ensure!(self.failed.is_empty(), "{:#?}", self.failed);
         Ok(())
     }
@@ -147,64 +162,56 @@ fn chosen(faults: &[String]) -> Vec<String> {
     }
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn each_service_is_killed() -> Result<()> {
-    let mut stack = WholeStack::up()?;
-    let trial = Trial::start(&mut stack)?;
-    let faults = trial.services()?;
+/// The name of a file in a lab's folder, which says that this program's stack is there and unused.
+pub fn spare_marker() -> Result<String> {
+    let digest = Said::of(Command::new("sha256sum").stdin(File::open(program()?)?))?.ended(0);
+    Ok(format!("spare-stack-{:.16}", digest.out))
+}
+
+/// The lab that the test of the whole stack has kept after a pass. Only one caller gets it.
+fn claim_spare_lab() -> Result<Option<Lab>> {
+    if env::var_os("WINDLASS_STACK_LAB").is_some() {
+        return Ok(None);
+    }
+    let marker = spare_marker()?;
+    let kept = Lab::all().into_iter().filter(|(_, is_kept)| *is_kept);
+    let mut labs = kept.filter_map(|(number, _)| Lab::attach(number).ok());
+    Ok(labs.find(|lab| fs::remove_file(lab.dir().join(&marker)).is_ok()))
+}
+
+fn the_demo_does_what_it_says(stack: &WholeStack) -> Result<()> {
+    // The tour edits the example's first release.
+    stack.show("set_release 1")?;
+    let status = Command::new(env!("CARGO_BIN_EXE_demo"))
+        .env("STACK", "1")
+        .env("WINDLASS_STACK_LAB", stack.lab.number().to_string())
+        .status()?;
+    ensure!(status.success(), "the demo: {status}");
+    stack.show("alerts_end")
+}
+
+fn survives_everything(stack: &mut WholeStack) -> Result<()> {
+    stack.show("eventually 300 healthy")?;
+    if env::var_os("WINDLASS_FAULTS").is_none() {
+        the_demo_does_what_it_says(stack)?;
+    }
+    let trial = Trial::start(stack)?;
+    let mut faults = trial.services()?;
+    faults.extend(MACHINE_FAULTS.map(str::to_owned));
     trial.play_all(&faults)
 }
 
 #[test]
 #[ignore = "lab: needs root"]
-fn machines_and_networks_fail() -> Result<()> {
-    // The test of the whole stack loses vps1, and vps3 is like vps2.
-    let faults = [
-        "node gateway",
-        "node homelab",
-        "node vps2",
-        "node control",
-        "partition vps1",
-        "offline",
-        "replace vps1",
-        "power",
-    ];
-    Trial::start(&mut WholeStack::up()?)?.play_all(&faults.map(str::to_owned))
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn faults_strike_during_pushes() -> Result<()> {
-    let seed = env::var("WINDLASS_SEED").unwrap_or_else(|_| "1".to_owned());
-    println!("WINDLASS_SEED={seed}");
-    let mut digest = Sha256::digest(seed);
-    let mut below = |count: usize| {
-        digest = Sha256::digest(digest);
-        usize::from(digest[0]) % count
+fn services_machines_and_networks_fail() -> Result<()> {
+    let Some(lab) = claim_spare_lab()? else {
+        return survives_everything(&mut WholeStack::up()?);
     };
-    let mut stack = WholeStack::up()?;
-    let mut trial = Trial::start(&mut stack)?;
-    let services = trial.services()?;
-    let mut faults = [
-        services[below(services.len())].clone(),
-        format!("node {}", NODES[below(NODES.len())]),
-        format!("partition {}", VPSS[below(VPSS.len())]),
-        "offline".to_owned(),
-        "power".to_owned(),
-    ];
-    for last in 1..faults.len() {
-        faults.swap(last, below(last + 1));
+    println!("continuing in lab {}", lab.number());
+    let mut stack = WholeStack { lab };
+    let survived = survives_everything(&mut stack);
+    if env::var_os("WINDLASS_KEEP_LAB").is_some() {
+        return survived;
     }
-    for fault in chosen(&faults) {
-        let (change, turn) = (CHANGES[below(CHANGES.len())], VPSS[below(VPSS.len())]);
-        trial.play(&fault, Some(&format!("{change} {turn}")))?;
-    }
-    trial.finish()
-}
-
-#[test]
-#[ignore = "lab: needs root"]
-fn the_demo_does_what_it_says() -> Result<()> {
-    windlass_tests::demo::play_stack(false)
+    survived.and(stack.lab.down())
 }

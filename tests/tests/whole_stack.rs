@@ -8,13 +8,14 @@ use windlass_tests::forge::{Fake, ForgeKind};
 use windlass_tests::lab::wait_until;
 use windlass_tests::whole_stack::WholeStack;
 
-use crate::healing::Trial;
+use crate::healing::{Trial, spare_marker};
 
 const PREVIEW: Duration = Duration::from_secs(300);
 
 #[test]
 #[ignore = "lab: needs root"]
 fn one_push_takes_empty_machines_to_the_whole_stack() -> Result<()> {
+    let marker = spare_marker()?;
     let mut stack = WholeStack::up()?;
     // The stack takes long to build, so a failure does not hide the next one.
     let verified = stack.show(r#". "$STACK/acceptance.sh"; accept"#);
@@ -27,6 +28,10 @@ fn one_push_takes_empty_machines_to_the_whole_stack() -> Result<()> {
     let failures = [verified, survived, restored, previewed, left];
     let failures: Vec<_> = failures.into_iter().filter_map(Result::err).collect();
     ensure!(failures.is_empty(), "{failures:#?}");
+    // If the lab is kept, the test of healing continues in it.
+    if std::env::var_os("WINDLASS_STACK_LAB").is_none() {
+        std::fs::write(stack.lab.dir().join(marker), "")?;
+    }
     Ok(())
 }
 

@@ -3,32 +3,36 @@
 
 TRIAL=$OWNER/trial
 # Debian's own, the lab's, and those that end by design.
-OTHER_SERVICES='^(systemd-|dbus|cron|rsyslog|epmd|user@|console-|run-|alerts$|mail$|windlass-backups-dump)|receiver@|handover'
+OTHER_SERVICES='^(systemd-|dbus|cron|rsyslog|epmd|user@|console-|run-|alerts$|mail$|windlass-backups-dump)|images@|receiver@|handover'
+# Their own tests kill these, or that of the home lab.
+KILLED_ELSEWHERE='^(mariadb|haproxy|named|fail2ban|windlass-(gre|tinc|shared|openvpn@.*|xinetd@.*))$'
 
 services_of() {
     on "$1" 'systemctl show --state=running --property=Id,Transient "*.service"' |
         awk -v RS= '/Transient=no/' | sed -n 's/^Id=\(.*\)\.service$/\1/p' | grep -Ev "$OTHER_SERVICES" | sort
 }
 
-# Everything that runs on a VPS, and what else runs at home.
+# Each fault waits for a health check, so the services that hold no containers die together.
 service_faults() {
-    local node
-    for node in vps1 gateway homelab control; do services_of "$node" | sed "s/^/service $node /"; done |
-        awk -F '[ @]' '!seen[$3, $2 == "vps1"]++'
-    printf 'service vps1 %s\n' brick shop-container blog-container
+    echo "service vps1 $(services_of vps1 | grep -Ev "$KILLED_ELSEWHERE|^(docker|containerd)$" | xargs)"
+    printf 'service %s\n' 'vps1 containerd' 'vps1 docker' 'vps1 shop-container blog-container' 'homelab hello' \
+        'control rabbitmq-server' 'control windlass'
 }
 
-# kill_service NODE NAME
-kill_service() {
-    local find="systemctl show --value --property=MainPID $2" pid
-    case $2 in
-    brick) find='cat /run/gluster/vols/shared/*.pid' ;;
-    *-container) find="docker ps --quiet --filter name=^${2%-*}_ | xargs docker inspect --format '{{.State.Pid}}'" ;;
-    esac
-    pid=$(on "$1" "$find")
-    ((pid > 1)) || fail "$2 does not run on $1"
-    on "$1" "kill -KILL $pid"
-    eventually 30 on "$1" "test ! -e /proc/$pid"
+# kill_services NODE NAME...
+kill_services() {
+    local name find pid pids=()
+    for name in "${@:2}"; do
+        case $name in
+        *-container) find="docker ps --quiet --filter name=^${name%-*}_ | xargs docker inspect --format '{{.State.Pid}}'" ;;
+        *) find="systemctl show --value --property=MainPID $name" ;;
+        esac
+        pid=$(on "$1" "$find")
+        ((pid > 1)) || fail "$name does not run on $1"
+        pids+=("$pid")
+    done
+    on "$1" "kill -KILL ${pids[*]}"
+    for pid in "${pids[@]}"; do eventually 30 on "$1" "test ! -e /proc/$pid"; done
 }
 
 # Each request stores a row and a file.
