@@ -184,6 +184,10 @@ fn the_update_of_the_whole_stack_can_be_reviewed_and_hides_no_edit() {
     let archive = root().join("worker/catalog/releases/06-0.4.0.tar.gz");
     checkout.sh(&format!("cd components; rm -r python-library; names=$(ls | grep -vx git); rm -r $names; tar xzf '{}' $names", archive.display()));
     checkout.commit();
+    checkout.run("component update", 0);
+    let alone = checkout.run("diff", 0);
+    assert!(alone.lines().count() <= 300, "{alone}");
+    checkout.sh("git reset --quiet --hard; git clean --quiet -fd");
     checkout.sh("sed -i '1i # my edit' components/stacks/windlass_stacks/build_plan.py");
     checkout.commit();
     assert_has(
@@ -204,7 +208,8 @@ fn the_update_of_the_whole_stack_can_be_reviewed_and_hides_no_edit() {
             "stacks 0.4.0 → ",
         ],
     );
-    assert!(said.lines().count() <= 300, "{said}");
+    // The three edits unfold only their own files.
+    assert!(said.lines().count() <= alone.lines().count() + 75, "{said}");
     // The revert moves our modules back, which does not count as removing them.
     checkout.commit();
     checkout.sh("git revert --no-commit HEAD; sed -i 's/^policy:$/&\\n  limits: { files: 20% }/' cluster.yaml; grep -q 20% cluster.yaml");
