@@ -17,6 +17,8 @@ release:
   suites:
     # `make test`: one file for a site, `windlass diff`, the real checkers, the surface of earlier releases.
     - suite: test
+    # The long searches and tables that `make test` leaves out.
+    - suite: searches
     # A push deploys a Compose application with its database, and a bad release is rolled back.
     - suite: main-job
     # `make demo`: checked first, rolled back on failure, guarded against lockouts, and a component of the owner's.
@@ -162,29 +164,169 @@ suites:
 
   # Without machines
 
-  - name: model-checks
+  - name: searches
+    always_in_ci: true
+    needs: [restic, scripts]
     tests:
+      - "windlass-adapters check::runner::tests::hostile::a_fork_bomb_"
+      - "windlass-core::integration regressions::harmful_"
+      - "windlass-core::integration regressions::names"
+      - "windlass-core::integration regressions::ports"
+      - "windlass-core::integration regressions::published_"
+      - "windlass-core::integration regressions::warnings_"
+      - "windlass-core::integration template::a_role_whose_"
+      - "windlass-core::integration template::refusals::a_value_of_"
+      - "windlass-core::integration template::refusals::where_"
       - "windlass-engine members::search::"
       - "windlass-engine roll::tests::exhaustive::"
       - "windlass-engine roll::tests::random::"
-    inputs: [worker/model/src/fence.rs, worker/engine/src/members/, worker/engine/src/roll/]
+      - "windlass-model acme::tests::due::failures_"
+      - "windlass-model yaml::tests::hostile_"
+      - "windlass-render render::fuzz_tests::"
+      - "windlass-report preview::tests::before::five_megabytes_"
+      - "windlass-report preview::tests::hostile::no_text_"
+      - "windlass-report preview::tests::hostile::the_limit_"
+      - "windlass-report report::mutation_tests::"
+      - "windlass-report report::node_addresses::tests::a_long_line_"
+      - "windlass-service deploy::tests::corrected::a_correction_of_any_"
+      - "windlass-service deploy::tests::corrected::an_earlier_"
+      - "windlass-service deploy::tests::corrected::the_revert_"
+      - "windlass-service inbound::forge_webhooks::tests::signed_nonsense_"
+      - "windlass-service inbound::git_hook::tests::signed_nonsense_"
+      - "windlass-service roll::tests::faults::a_worker_killed_at_any_"
+      - "windlass-service roll::tests::turns::a_roll_that_gives_way_"
+      - "windlass-service roll::tests::turns::a_worker_killed_at_any_"
+      - "windlass-service roll::tests::turns::a_worker_that_wakes_at_any_"
+      - "windlass-service roll::tests::turns::any_fault_"
+      - "windlass-tests::e2e cli::examples::"
+      - "windlass-tests::e2e cli::keys::"
+      - "windlass-tests::e2e cli::terminal::"
+      - "windlass-tests::e2e components::the_slow_"
+      - "windlass-tests::e2e forge::quirks::an_item_after_"
+      - "windlass-tests::e2e forge::setting_up::a_new_secret_"
+      - "windlass::integration definitions::carriers::an_unclear_"
+      - "windlass::integration definitions::carriers::only_the_carrier_"
+      - "windlass::integration definitions::component_rules::a_resolver_"
+      - "windlass::integration definitions::component_rules::an_elected_"
+      - "windlass::integration definitions::component_rules::only_its_"
+      - "windlass::integration definitions::component_rules::what_a_gate_"
+      - "windlass::integration definitions::compose::builds::a_service_starts_"
+      - "windlass::integration definitions::compose::builds::only_what_"
+      - "windlass::integration definitions::compose::data::well_known_"
+      - "windlass::integration definitions::compose::refusals::a_key_that_is_not_honoured_"
+      - "windlass::integration definitions::copies::advice::"
+      - "windlass::integration definitions::copies::example::the_"
+      - "windlass::integration definitions::copies::merging::the_base_"
+      - "windlass::integration definitions::copies::pins::a_wrong_"
+      - "windlass::integration definitions::copies::pins::add_"
+      - "windlass::integration definitions::copies::pins::the_update_"
+      - "windlass::integration definitions::copies::releases::an_unedited_"
+      - "windlass::integration definitions::copies::releases::each_"
+      - "windlass::integration definitions::copies::releases::edits_"
+      - "windlass::integration definitions::copies::releases::origin_"
+      - "windlass::integration definitions::dns_data::a_mail_"
+      - "windlass::integration definitions::dns_data::an_alias_"
+      - "windlass::integration definitions::gates::each_site_"
+      - "windlass::integration definitions::generated::"
+      - "windlass::integration definitions::host_names::each_"
+      - "windlass::integration definitions::host_names::zones_"
+      - "windlass::integration definitions::kinds::loops::a_throw_"
+      - "windlass::integration definitions::kinds::loops::a_wrong_"
+      - "windlass::integration definitions::kinds::remarks::diff_"
+      - "windlass::integration definitions::kinds::secrets::mistakes_"
+      - "windlass::integration definitions::lockouts::modes_"
+      - "windlass::integration definitions::mistakes::mistakes_"
+      - "windlass::integration definitions::mistakes::users_"
+      - "windlass::integration definitions::networks::a_"
+      - "windlass::integration definitions::networks::mistakes_"
+      - "windlass::integration definitions::networks::two_"
+      - "windlass::integration definitions::once_first::a_"
+      - "windlass::integration definitions::once_first::after_"
+      - "windlass::integration definitions::once_first::files_"
+      - "windlass::integration definitions::once_first::mistakes_"
+      - "windlass::integration definitions::once_first::the_next_"
+      - "windlass::integration definitions::repeated_steps::what_a_template_"
+      - "windlass::integration definitions::stack_changes::commands::a_new_password_"
+      - "windlass::integration definitions::stack_changes::commands::ignored_"
+      - "windlass::integration definitions::stack_changes::data::a_change_that_harms_"
+      - "windlass::integration definitions::stack_changes::forwards::the_forward_"
+      - "windlass::integration definitions::tasks::mistakes_"
+      - "windlass::integration definitions::together::a_"
+      - "windlass::integration definitions::together::an_"
+      - "windlass::integration definitions::together::keys_"
+      - "windlass::integration definitions::together::only_"
+      - "windlass::integration definitions::topologies::a_commit_"
+      - "windlass::integration definitions::topologies::good_"
+      - "windlass::integration definitions::topologies::no_policy_"
+      - "windlass::integration definitions::variables::declarations::ordinary_"
+      - "windlass::integration definitions::variables::generated::an_editor_"
+      - "windlass::integration starter_checks::a_rich_rule_"
+      - "windlass::integration starter_checks::rules_of_ufw_"
+      - "windlass::integration starter_checks::the_zone_for_"
+    inputs:
+      - repo-template/components/
+      - tests/components/backup_
+      - tests/tests/cli
+      - tests/tests/components.rs
+      - tests/tests/forge/
+      - worker/adapters/src/check/
+      - worker/adapters/src/forge/
+      - worker/catalog/
+      - worker/core/tests/
+      - worker/engine/src/
+      - worker/model/src/
+      - worker/operations/src/copies/
+      - worker/render/src/
+      - worker/report/src/preview/
+      - worker/report/src/report/
+      - worker/service/src/deploy/
+      - worker/service/src/inbound/
+      - worker/service/src/roll/
+      - worker/tests/definitions/
+      - worker/tests/starter_checks.rs
 
   - name: daemon
+    image: core
     needs: [broker, mail, monitoring]
     tests:
+      - "windlass-tests::e2e forge::"
+      - "windlass-tests::e2e lab::"
+      - "windlass-tests::e2e setup::"
+      - "windlass-tests::e2e suites::"
+      - "windlass-tests::e2e worker_install::following::"
       - "windlass::integration daemon::"
     inputs:
+      - Makefile
       - docs/access.md
       - docs/monitoring.md
       - packaging/monitoring/
       - repo-template/hooks/
+      - scripts/
+      - tests/lab/
+      - tests/src/bin/suites/
+      - tests/src/forge/
+      - tests/src/lab/
+      - tests/tests/forge
+      - tests/tests/lab.rs
+      - tests/tests/setup.rs
+      - tests/tests/suites.rs
+      - tests/tests/worker_install/following.
+      - worker/adapters/src/forge/
+      - worker/adapters/src/git/
+      - worker/adapters/src/tls_client.rs
+      - worker/cli/src/wait.rs
+      - worker/operations/src/notify.rs
+      - worker/report/src/health/serving.rs
       - worker/service/src/config/
       - worker/service/src/daemon/
-      - worker/adapters/src/git/
+      - worker/service/src/deploy/review_gate.rs
       - worker/service/src/inbound/
       - worker/service/src/notify/
-      - worker/operations/src/notify.rs
+      - worker/service/src/overview/deployment.rs
       - worker/service/src/periodic.rs
+      - worker/service/src/preview/
+      - worker/service/src/pull_request/
+      - worker/service/src/roll/progress.rs
       - worker/service/src/telemetry.rs
       - worker/service/src/web/
       - worker/service/src/worker_state.rs
@@ -209,12 +351,15 @@ suites:
       - worker/tests/page.rs
       - worker/tests/untrusted/
 
-  - name: queue-3
-    needs: [broker]
+  - name: queue
+    needs: [broker, rabbitmq4]
     tests:
       - "windlass-tests::e2e queue::"
       - "windlass-tests::e2e broker::"
     inputs:
+      - Cargo.lock
+      - docker/compose.yaml
+      - docker/rabbitmq.conf
       - tests/broker/
       - tests/src/broker/
       - tests/tests/broker.rs
@@ -222,35 +367,7 @@ suites:
       - worker/adapters/src/queue/
       - worker/adapters/src/store/
 
-  - name: queue-4
-    needs: [broker, rabbitmq4]
-    tests:
-      - "windlass-tests::e2e queue::composed::"
-      - "windlass-tests::e2e queue::conforms::rabbitmq_4::"
-      - "windlass-tests::e2e queue::dead_letters::rabbitmq_4::"
-      - "windlass-tests::e2e queue::faults::rabbitmq_4::"
-      - "windlass-tests::e2e queue::outbox::rabbitmq_4::"
-      - "windlass-tests::e2e queue::refusals::rabbitmq_4::"
-      - "windlass-tests::e2e queue::shared_store::rabbitmq_4::"
-    inputs: [Cargo.lock, docker/compose.yaml, docker/rabbitmq.conf, tests/broker/, tests/tests/queue, worker/adapters/src/queue/]
-
   # The engine
-
-  - name: tools
-    image: core
-    tests:
-      - "windlass-tests::e2e lab::"
-      - "windlass-tests::e2e setup::"
-      - "windlass-tests::e2e suites::"
-    inputs:
-      - Makefile
-      - scripts/
-      - tests/lab/
-      - tests/src/bin/suites/
-      - tests/src/lab/
-      - tests/tests/lab.rs
-      - tests/tests/setup.rs
-      - tests/tests/suites.rs
 
   - name: agent
     image: core
@@ -274,22 +391,36 @@ suites:
       - "windlass-tests::e2e cli::outcomes::"
       - "windlass-tests::e2e cli::rollback::"
       - "windlass-tests::e2e cli::the_life_of_"
+      - "windlass-tests::e2e machines::first::"
+      - "windlass-tests::e2e machines::once::"
+      - "windlass-tests::e2e machines::placement::"
+      - "windlass-tests::e2e machines::remote::"
     inputs:
       - tests/tests/bad_input.rs
       - tests/tests/bootstrap.rs
       - tests/tests/cli
-      - worker/model/src/gate
+      - tests/tests/machines/first.rs
+      - tests/tests/machines/once.rs
+      - tests/tests/machines/placement.rs
+      - tests/tests/machines/remote.rs
+      - worker/adapters/src/node/
+      - worker/adapters/src/probe/
+      - worker/cli/src/
+      - worker/engine/src/members/
       - worker/engine/src/outcome.rs
       - worker/engine/src/plan/
       - worker/engine/src/probe/
-      - worker/engine/src/stored/
-      - worker/model/src/stored/
-      - worker/model/src/reason/
-      - worker/report/src/report/
       - worker/engine/src/roll/
-      - worker/cli/src/
+      - worker/engine/src/stored/
+      - worker/model/src/gate
+      - worker/model/src/reason/
+      - worker/model/src/stored/
+      - worker/node/
       - worker/operations/src/
-      - worker/adapters/src/probe/
+      - worker/render/src/gates/
+      - worker/report/src/report/
+      - worker/service/src/daemon/waiting_roll.rs
+      - worker/service/src/members/
       - worker/service/src/roll/
 
   - name: crash
@@ -298,39 +429,39 @@ suites:
     tests:
       - "windlass-tests::e2e clock::"
       - "windlass-tests::e2e crash::"
-    inputs: [tests/tests/clock.rs, tests/tests/crash.rs, worker/engine/src/roll/, worker/node/, worker/service/src/roll/]
+      - "windlass-tests::e2e crash_worker::"
+      - "windlass-tests::e2e installed::"
+    inputs:
+      - packaging/windlass.
+      - tests/tests/clock.rs
+      - tests/tests/crash.rs
+      - tests/tests/crash_worker.rs
+      - tests/tests/installed.rs
+      - worker/cli/src/worker_checkout.rs
+      - worker/engine/src/roll/
+      - worker/node/
+      - worker/service/src/daemon/run.rs
+      - worker/service/src/daemon/shutdown.rs
+      - worker/service/src/daemon/systemd.rs
+      - worker/service/src/deploy/
+      - worker/service/src/roll/
 
-  - name: regressions-mistakes
+  - name: regressions
     image: core
-    tests: ["windlass-tests::e2e regressions::cases::mistakes"]
+    needs: [broker]
+    tests:
+      - "windlass-tests::e2e regressions::"
     inputs:
       - tests/tests/regressions
       - worker/adapters/src/probe/behaviour.rs
       - worker/adapters/src/probe/http
+      - worker/engine/src/acceptance.rs
       - worker/engine/src/probe/
-      - worker/engine/src/regression/check
-
-  - name: regressions-valid
-    image: core
-    tests: ["windlass-tests::e2e regressions::cases::valid_changes"]
-    inputs:
-      - tests/tests/regressions
-      - worker/adapters/src/probe/behaviour.rs
-      - worker/adapters/src/probe/http
-      - worker/engine/src/probe/
-
-  - name: regressions-policy
-    image: core
-    tests: ["windlass-tests::e2e regressions::rolls::"]
-    inputs:
-      - tests/tests/regressions
       - worker/engine/src/regression/
-      - worker/engine/src/probe/
       - worker/engine/src/stored/baseline.rs
+      - worker/service/src/deploy/acceptance.rs
       - worker/service/src/roll/baseline.rs
       - worker/service/src/roll/comparison.rs
-      - worker/engine/src/acceptance.rs
-      - worker/service/src/deploy/acceptance.rs
 
   - name: maintenance
     image: core
@@ -340,35 +471,6 @@ suites:
       - tests/tests/regressions
       - worker/engine/src/roll/edited_lines.rs
       - worker/render/src/gates/site_probes.rs
-
-  - name: regressions-crash
-    image: core
-    needs: [broker]
-    tests:
-      - "windlass-tests::e2e regressions::rolls::crash_"
-      - "windlass-tests::e2e regressions::rolls::workers_"
-    inputs:
-      - tests/tests/regressions
-      - worker/engine/src/regression/
-      - worker/engine/src/probe/
-      - worker/engine/src/stored/baseline.rs
-      - worker/service/src/roll/baseline.rs
-      - worker/service/src/roll/comparison.rs
-
-  - name: crash-worker
-    image: core
-    tests:
-      - "windlass-tests::e2e crash_worker::"
-      - "windlass-tests::e2e installed::"
-    inputs:
-      - packaging/windlass.
-      - tests/tests/crash_worker.rs
-      - tests/tests/installed.rs
-      - worker/cli/src/worker_checkout.rs
-      - worker/service/src/daemon/run.rs
-      - worker/service/src/daemon/shutdown.rs
-      - worker/service/src/daemon/systemd.rs
-      - worker/service/src/deploy/
 
   - name: worker-install
     image: core
@@ -385,19 +487,6 @@ suites:
       - worker/operations/src/setup/
       - worker/adapters/src/node/shell.rs
 
-  - name: following
-    image: core
-    tests:
-      - "windlass-tests::e2e worker_install::following::"
-    inputs:
-      - repo-template/hooks/
-      - tests/tests/worker_install/following.
-      - worker/cli/src/wait.rs
-      - worker/report/src/health/serving.rs
-      - worker/service/src/daemon/follow/
-      - worker/service/src/overview/deployment.rs
-      - worker/service/src/roll/progress.rs
-
   - name: worker-failover
     image: core
     tests:
@@ -410,16 +499,6 @@ suites:
       - tests/tests/worker_install/three_workers.rs
       - worker/cli/src/remote_worker/
       - worker/operations/src/remote_worker/
-
-  - name: rabbitmq
-    on_demand: true
-    image: core
-    tests:
-      - "windlass-tests::e2e members::rabbitmq::"
-    inputs:
-      - repo-template/components/rabbitmq/
-      - tests/tests/members/rabbitmq.rs
-      - tests/tests/members/lifecycle.rs
 
   - name: machines
     image: core
@@ -436,99 +515,45 @@ suites:
       - worker/service/src/deploy/zone_serials.rs
       - worker/adapters/src/node/
 
-  - name: placement
-    image: core
-    tests:
-      - "windlass-tests::e2e machines::once::"
-      - "windlass-tests::e2e machines::placement::"
-    inputs:
-      - tests/tests/machines/once.rs
-      - tests/tests/machines/placement.rs
-      - worker/engine/src/plan/
-      - worker/engine/src/probe/
-      - worker/engine/src/stored/
-      - worker/model/src/stored/
-      - worker/service/src/roll/
-
-  - name: remote-gates
-    image: core
-    tests:
-      - "windlass-tests::e2e machines::remote::"
-    inputs:
-      - tests/tests/machines/remote.rs
-      - worker/render/src/gates/
-      - worker/engine/src/plan/
-      - worker/engine/src/probe/
-      - worker/engine/src/stored/
-      - worker/model/src/stored/
-      - worker/adapters/src/node/
-      - worker/service/src/roll/
-
-  - name: once-first
-    image: core
-    tests:
-      - "windlass-tests::e2e machines::first::"
-    inputs:
-      - tests/tests/machines/first.rs
-      - worker/engine/src/members/
-      - worker/engine/src/plan/
-      - worker/engine/src/probe/
-      - worker/engine/src/stored/
-      - worker/model/src/stored/
-      - worker/node/
-      - worker/service/src/daemon/waiting_roll.rs
-      - worker/service/src/members/
-
   - name: tasks
     image: core
     tests:
+      - "windlass-tests::e2e failover_drill::"
       - "windlass-tests::e2e machines::tasks::"
-    inputs:
-      - tests/tests/machines/tasks.rs
-      - worker/model/src/release/
-      - worker/model/src/stored/
-      - worker/render/src/render/tasks.rs
-      - worker/render/src/render/timers
-      - worker/node/
-      - worker/cli/src/task.rs
-      - worker/operations/src/task/
-      - worker/adapters/src/node/
-      - worker/service/src/health/nodes.rs
-      - worker/service/src/web/page/grid.rs
-
-  - name: rolling-tasks
-    image: core
-    tests:
       - "windlass-tests::e2e upgrades::schedule::"
       - "windlass-tests::e2e upgrades::turns::"
     inputs:
       - docs/clustered-components.md
+      - tests/tests/failover_drill.rs
+      - tests/tests/machines/tasks.rs
       - tests/tests/upgrades
+      - worker/adapters/src/node/
+      - worker/cli/src/drill.rs
+      - worker/cli/src/task.rs
       - worker/engine/src/plan/rolling_task/
       - worker/engine/src/stored/rolling_task.rs
-      - worker/render/src/render/rolling_task
-      - worker/node/rolling-task.sh
-      - worker/operations/src/task/rolling.rs
-      - worker/service/src/daemon/rolling_tasks.rs
-      - worker/service/src/roll/rolling_task/
-
-  - name: failover-drill
-    image: core
-    tests:
-      - "windlass-tests::e2e failover_drill::"
-    inputs:
-      - tests/tests/failover_drill.rs
-      - worker/report/src/health/drill/
-      - worker/node/drill.sh
-      - worker/node/rolling-task.sh
-      - worker/cli/src/drill.rs
+      - worker/model/src/release/
+      - worker/model/src/stored/
+      - worker/node/
       - worker/operations/src/drill/
+      - worker/operations/src/task/
+      - worker/render/src/render/rolling_task
+      - worker/render/src/render/tasks.rs
+      - worker/render/src/render/timers
+      - worker/report/src/health/drill/
+      - worker/service/src/daemon/rolling_tasks.rs
+      - worker/service/src/health/nodes.rs
+      - worker/service/src/roll/rolling_task/
+      - worker/service/src/web/page/grid.rs
 
   - name: upgrades
     image: stack
     tests:
       - "windlass-tests::e2e upgrades::packages::"
-    inputs: [repo-template/components/upgrades/, tests/lab/mirror.sh, tests/tests/upgrades/packages.rs]
+    inputs:
+      - repo-template/components/upgrades/
+      - tests/lab/mirror.sh
+      - tests/tests/upgrades/packages.rs
 
   - name: upgrades-load
     image: stack
@@ -536,65 +561,76 @@ suites:
     needs: [authority]
     tests:
       - "windlass-tests::e2e upgrades::load::"
-    inputs: [repo-template/components/upgrades/, tests/tests/upgrades/load.rs]
+    inputs:
+      - repo-template/components/upgrades/
+      - tests/tests/upgrades/load.rs
 
   - name: upgrades-release
     image: members
     on_demand: true
     tests:
       - "windlass-tests::e2e upgrades::release::"
-    inputs: [repo-template/components/upgrades/, tests/tests/upgrades/release.rs]
+    inputs:
+      - repo-template/components/upgrades/
+      - tests/tests/upgrades/release.rs
 
   - name: upgrades-postgresql
     image: stack
     on_demand: true
     tests:
       - "windlass-tests::e2e upgrades::postgresql::"
-    inputs: [repo-template/components/upgrades/, tests/tests/upgrades/postgresql.rs, tests/tests/upgrades/postgresql.txt]
+    inputs:
+      - repo-template/components/upgrades/
+      - tests/tests/upgrades/postgresql.rs
+      - tests/tests/upgrades/postgresql.txt
 
   - name: real-kernel
     image: vm
     on_demand: true
     tests:
       - "windlass-tests::e2e real_kernel::"
-    inputs: [tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel.rs, worker/node/]
+    inputs:
+      - tests/lab/vm/
+      - tests/src/vm.rs
+      - tests/tests/real_kernel.rs
+      - worker/node/
 
   - name: real-kernel-gre
     image: vm
     on_demand: true
     tests:
       - "windlass-tests::e2e real_kernel_gre::"
-    inputs: [repo-template/components/gre/, tests/lab/vm/, tests/src/vm.rs, tests/tests/real_kernel_gre.rs]
+    inputs:
+      - repo-template/components/gre/
+      - tests/lab/vm/
+      - tests/src/vm.rs
+      - tests/tests/real_kernel_gre.rs
 
   - name: forwards-nat
     image: stack
     tests:
       - "windlass-tests::e2e forwards::nat::"
     inputs:
-      - repo-template/components/nat/
       - repo-template/components/firewall/
+      - repo-template/components/nat/
       - tests/tests/forwards/fixture.rs
       - tests/tests/forwards/nat.rs
 
-  - name: forwards-xinetd
-    image: stack
-    tests:
-      - "windlass-tests::e2e forwards::xinetd::"
-    inputs:
-      - repo-template/components/xinetd/
-      - repo-template/components/firewall/
-      - tests/tests/forwards
-
-  - name: forwards-gre
+  - name: forwards-and-bans
     image: stack
     tests:
       - "windlass-tests::e2e forwards::gre::"
+      - "windlass-tests::e2e forwards::xinetd::"
+      - "windlass-tests::e2e systems::fail2ban::"
     inputs:
-      - repo-template/components/gre/
+      - repo-template/components/fail2ban/
       - repo-template/components/firewall/
+      - repo-template/components/gre/
+      - repo-template/components/tinc/
+      - repo-template/components/xinetd/
       - tests/lab/gre-stand-in.sh
-      - tests/tests/forwards/fixture.rs
-      - tests/tests/forwards/gre.rs
+      - tests/tests/forwards
+      - tests/tests/systems/fail2ban.rs
 
   - name: stored-state
     image: stack
@@ -620,49 +656,47 @@ suites:
     tests:
       - "windlass-tests::e2e kept::applications::the_applications_of_a_release_are_recorded"
       - "windlass-tests::e2e kept::recorder::"
-    inputs: [docs/clustered-components.md, tests/tests/kept]
+    inputs:
+      - docs/clustered-components.md
+      - tests/tests/kept
 
   - name: demo
     image: core
     needs: [authority]
     tests:
       - "windlass-tests::e2e story::demo::"
-    inputs: [tests/demo/, tests/src/cluster/, tests/src/demo/, tests/tests/story/demo.rs]
-
-  - name: story
-    image: core
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e story::"
     inputs:
-      - Cargo.lock
       - tests/demo/
       - tests/src/cluster/
       - tests/src/demo/
-      - tests/tests/story
-      - repo-template/cluster.yaml
-      - repo-template/nodes/
-      - repo-template/sites/
-      - repo-template/zones/
-      - repo-template/components/base/
-      - repo-template/components/hello/
-      - worker/render/src/component/
-      - worker/render/src/render/
+      - tests/tests/story/demo.rs
 
-  - name: story-broker-ui
+  - name: story
     image: core
     needs: [authority, broker, page]
     tests:
-      - "windlass-tests::e2e story::demo::every_step_does_so_"
       - "windlass-tests::e2e owner_page::"
+      - "windlass-tests::e2e story::"
+      - "windlass-tests::e2e story::demo::every_step_does_so_"
     inputs:
+      - Cargo.lock
+      - repo-template/cluster.yaml
+      - repo-template/components/base/
+      - repo-template/components/hello/
+      - repo-template/nodes/
+      - repo-template/sites/
+      - repo-template/zones/
+      - tests/demo/
       - tests/src/browser.rs
+      - tests/src/cluster/
       - tests/src/demo/
       - tests/tests/owner_page.rs
       - tests/tests/story
+      - worker/render/src/component/
+      - worker/render/src/render/
+      - worker/report/src/report/alert.rs
       - worker/service/src/deploy/distributed_roll.rs
       - worker/service/src/overview/
-      - worker/report/src/report/alert.rs
       - worker/service/src/web/page/
 
   - name: application-health
@@ -681,81 +715,36 @@ suites:
       - worker/service/src/web/page/grid.rs
       - worker/service/src/web/page/logs.
 
-  - name: incidents-node
-    image: core
-    needs: [page]
-    tests:
-      - "windlass-tests::e2e members::incidents::of_one_node"
-    inputs:
-      - tests/tests/members/incidents.rs
-      - tests/tests/members/on_call.rs
-      - worker/report/src/health/
-      - worker/report/src/report/alert.rs
-      - worker/cli/src/status.rs
-      - worker/service/src/daemon/health_
-      - worker/service/src/health/
-
   - name: incidents-sites
     image: core
     needs: [page]
     tests:
-      - "windlass-tests::e2e members::incidents::of_sites"
-      - "windlass-tests::e2e members::incidents::of_dns"
+      - "windlass-tests::e2e members::incidents::of_one_node"
+      - "windlass-tests::e2e members::incidents::of_addresses"
+      - "windlass-tests::e2e members::incidents::whole_series_of_sites_"
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
-      - worker/report/src/health/causes.rs
-      - worker/report/src/health/sites.rs
-      - worker/service/src/health/visitors.rs
-
-  - name: incidents-addresses
-    image: core
-    needs: [page]
-    tests:
-      - "windlass-tests::e2e members::incidents::of_addresses"
-    inputs:
-      - tests/tests/members/incidents.rs
-      - worker/report/src/health/sites.rs
-      - worker/report/src/health/topology.rs
-      - worker/report/src/health/zones.rs
-      - worker/service/src/health/visitors.rs
+      - worker/cli/src/status.rs
+      - worker/report/src/health/
+      - worker/report/src/report/alert.rs
+      - worker/service/src/daemon/health_
+      - worker/service/src/health/
 
   - name: incidents-members
     image: members
     needs: [page]
     tests:
-      - "windlass-tests::e2e members::incidents::of_members"
       - "windlass-tests::e2e members::incidents::of_the_mesh"
-    inputs:
-      - tests/tests/members/incidents.rs
-      - tests/tests/members/on_call.rs
-      - worker/report/src/health/causes.rs
-      - worker/report/src/health/facts.rs
-
-  - name: incidents-data
-    image: members
-    needs: [page]
-    tests:
-      - "windlass-tests::e2e members::incidents::of_data"
+      - "windlass-tests::e2e members::incidents::whole_series_of_members_"
     inputs:
       - tests/tests/members/incidents.rs
       - tests/tests/members/on_call.rs
       - worker/report/src/health/advice.rs
+      - worker/report/src/health/causes.rs
+      - worker/report/src/health/facts.rs
       - worker/report/src/health/tracker.rs
       - worker/report/src/report/members.rs
-
-  - name: forge
-    image: core
-    tests:
-      - "windlass-tests::e2e forge::"
-    inputs:
-      - tests/src/forge/
-      - tests/tests/forge
-      - worker/service/src/deploy/review_gate.rs
-      - worker/adapters/src/forge/
-      - worker/service/src/preview/
-      - worker/service/src/pull_request/
-      - worker/adapters/src/tls_client.rs
 
   - name: real-gitea
     image: core
@@ -776,138 +765,119 @@ suites:
       - "windlass-tests::e2e shared::"
     inputs:
       - tests/tests/shared
+      - worker/adapters/src/queue/
       - worker/engine/src/roll/turns.rs
       - worker/service/src/deploy/
-      - worker/adapters/src/queue/
       - worker/service/src/roll/turns.rs
 
   # Certificates
 
-  - name: acme
+  - name: edge-programs
     image: core
     needs: [authority, newer-pebble]
     tests:
+      - "windlass-adapters check::runner::tests::hostile::many_processes_"
       - "windlass-service acme::tests::"
       - "windlass-service certificates::renewer::"
       - "windlass::integration certificates::"
+      - "windlass::integration definitions::import::"
+      - "windlass::integration definitions::traffic::"
+      - "windlass::integration definitions::visitors::"
+      - "windlass::integration zones::"
+      - "windlass-tests::e2e components::their_edge_"
     inputs:
+      - tests/bench/edge.py
+      - tests/components/edge_served.py
+      - repo-template/components/bind-
+      - repo-template/components/haproxy/
+      - worker/adapters/src/check/
+      - worker/adapters/src/dns_client.rs
+      - worker/adapters/src/secrets/
+      - worker/cli/src/import.rs
+      - worker/import/src/
       - worker/model/src/acme/
+      - worker/model/src/model/
       - worker/service/src/acme/
       - worker/service/src/certificates/
-      - worker/adapters/src/dns_client.rs
       - worker/service/src/http01_tokens.rs
-      - worker/adapters/src/secrets/
       - worker/tests/certificates/
+      - worker/tests/definitions/
+      - worker/tests/zones/
 
   - name: https
     image: core
     needs: [authority, broker]
     tests:
       - "windlass-tests::e2e https::"
-    inputs: [tests/tests/https, worker/model/src/acme/, worker/service/src/acme/, worker/service/src/certificates/]
-
-  - name: https-wildcard
-    image: core
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e https::wildcard::"
-    inputs: [repo-template/components/bind-, tests/tests/https, worker/service/src/acme/, worker/adapters/src/dns_client.rs]
+    inputs:
+      - repo-template/components/bind-
+      - tests/tests/https
+      - worker/adapters/src/dns_client.rs
+      - worker/model/src/acme/
+      - worker/service/src/acme/
+      - worker/service/src/certificates/
+      - worker/service/src/deploy/restore_certificates.rs
 
   - name: dnssec
     image: stack
     needs: [authority]
     tests:
       - "windlass-tests::e2e dnssec::"
-    inputs: [repo-template/components/bind-, repo-template/components/dnssec/, tests/tests/dnssec]
+    inputs:
+      - repo-template/components/bind-
+      - repo-template/components/dnssec/
+      - tests/tests/dnssec
 
-  - name: dnssec-keys
+  - name: name-servers
     image: stack
     needs: [authority]
     tests:
       - "windlass-tests::e2e dnssec::keys::"
-    inputs: [repo-template/components/dnssec/, tests/tests/dnssec]
-
-  - name: split-dns
-    image: stack
-    tests:
       - "windlass-tests::e2e home::hidden_primary::"
       - "windlass-tests::e2e home::split_dns::"
     inputs:
       - repo-template/components/bind-
+      - repo-template/components/dnssec/
       - repo-template/components/home-dns/
+      - tests/tests/dnssec
       - tests/tests/home/fixture.rs
       - tests/tests/home/hidden_primary.rs
       - tests/tests/home/split_dns.rs
-
-  - name: https-losses
-    image: core
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e https::losses::"
-    inputs: [tests/tests/https, worker/service/src/certificates/, worker/service/src/deploy/restore_certificates.rs]
 
   - name: https-renewal
     image: core
     needs: [authority]
     tests:
       - "windlass-tests::e2e https::by_itself::"
+      - "windlass-tests::e2e https::in_place::"
       - "windlass-tests::e2e https::renewal::"
     inputs:
-      - tests/tests/https
       - repo-template/components/haproxy/
+      - tests/tests/https
       - worker/model/src/acme/
       - worker/service/src/acme/
       - worker/service/src/certificates/
 
-  - name: https-reload
-    image: core
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e https::in_place::"
-    inputs: [tests/tests/https, repo-template/components/haproxy/, worker/service/src/certificates/]
-
   # The starter's systems
-
-  - name: import
-    image: core
-    tests:
-      - "windlass::integration definitions::import::"
-    inputs: [worker/import/src/, worker/cli/src/import.rs, worker/tests/definitions/import/]
 
   - name: app-add
     tests:
       - "windlass::integration definitions::app::"
     inputs: [worker/operations/src/app/, worker/operations/src/backup/, worker/report/src/health/backup_layout.rs, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
 
-  - name: definitions
-    image: core
-    tests:
-      - "windlass::integration definitions::traffic::"
-      - "windlass::integration definitions::visitors::"
-      - "windlass::integration zones::"
-      - "windlass-tests::e2e components::their_edge_"
-      - windlass-adapters check::runner::tests::hostile::many_processes_
-    inputs:
-      - tests/bench/edge.py
-      - tests/components/edge_served.py
-      - repo-template/components/bind-
-      - repo-template/components/haproxy/
-      - worker/model/src/model/
-      - worker/adapters/src/check/
-      - worker/tests/definitions/
-      - worker/tests/zones/
-
   - name: systems
     image: core
-    debian_13: true
     tests:
       - "windlass-tests::e2e systems::"
+      - "windlass-tests::e2e ubuntu::"
     inputs:
-      - tests/tests/systems
       - repo-template/components/base/
       - repo-template/components/bind-
+      - repo-template/components/firewall/
       - repo-template/components/haproxy/
       - repo-template/components/sshd/
+      - tests/tests/systems
+      - tests/tests/ubuntu
       - worker/model/src/encrypted_secrets.rs
       - worker/model/src/secrets.rs
 
@@ -916,37 +886,15 @@ suites:
     tests:
       - "windlass-tests::e2e systems::firewall::"
       - "windlass-tests::e2e systems::firewall_before::"
+      - "windlass-tests::e2e systems::firewall_private::"
       - "windlass-tests::e2e systems::mesh::"
       - "windlass-tests::e2e systems::router::"
     inputs:
-      - tests/tests/systems
       - repo-template/components/firewall/
       - repo-template/components/netfilter/
       - repo-template/components/tinc/
       - repo-template/components/wireguard/
-
-  - name: ubuntu-defaults
-    image: core
-    tests:
-      - "windlass-tests::e2e ubuntu::"
-    inputs: [tests/tests/ubuntu, repo-template/components/firewall/, repo-template/components/sshd/]
-
-  - name: firewall
-    image: core
-    tests:
-      - "windlass-tests::e2e systems::firewall_private::"
-    inputs:
-      - tests/tests/systems/firewall_private.rs
-      - repo-template/components/firewall/
-
-  - name: fail2ban
-    image: stack
-    tests:
-      - "windlass-tests::e2e systems::fail2ban::"
-    inputs:
-      - tests/tests/systems/fail2ban.rs
-      - repo-template/components/fail2ban/
-      - repo-template/components/tinc/
+      - tests/tests/systems
 
   - name: members
     image: members
@@ -954,18 +902,25 @@ suites:
     tests:
       - "windlass-tests::e2e members::club::"
       - "windlass-tests::e2e members::fetched::"
+      - "windlass-tests::e2e members::operations::plans_"
     inputs:
       - docs/clustered-components.md
       - tests/tests/members.rs
       - tests/tests/members/club.rs
       - tests/tests/members/fetched.rs
+      - tests/tests/members/fixture.rs
       - tests/tests/members/lifecycle.rs
+      - tests/tests/members/operations.rs
+      - worker/cli/src/candidate.rs
+      - worker/cli/src/silent_ports.rs
+      - worker/engine/src/members/
       - worker/engine/src/plan/members.rs
+      - worker/engine/src/roll/blame.rs
+      - worker/node/
+      - worker/report/src/report/log_excerpt.rs
       - worker/service/src/daemon/lookout.rs
       - worker/service/src/daemon/rolled_commit.rs
-      - worker/engine/src/members/
       - worker/service/src/members/
-      - tests/tests/members/fixture.rs
 
   - name: galera
     image: members
@@ -974,25 +929,29 @@ suites:
       - "windlass-tests::e2e members::galera::"
     inputs:
       - repo-template/components/galera/
+      - tests/tests/members/fixture.rs
       - tests/tests/members/galera.rs
       - tests/tests/members/lifecycle.rs
+      - tests/tests/members/steps.sh
       - worker/engine/src/members/
       - worker/service/src/members/
-      - tests/tests/members/fixture.rs
 
   - name: galera-transfers
     image: members
-    debian_13: true
+    needs: [mariadb]
     tests:
       - "windlass-tests::e2e members::galera::transfers_"
+      - "windlass-tests::e2e members::galera::conversions_"
     inputs:
       - repo-template/components/galera/
+      - repo-template/components/python-library/
+      - tests/components/galera_conversions.py
+      - tests/components/mariadb_fixture.py
       - tests/tests/members/galera.rs
       - tests/tests/members/steps.sh
 
   - name: galera-advice
     image: members
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::galera::advice_"
     inputs:
@@ -1008,64 +967,21 @@ suites:
       - repo-template/components/galera/
       - tests/tests/members/galera
 
-  - name: galera-conversions
-    image: core
-    needs: [mariadb]
-    tests:
-      - "windlass-tests::e2e members::galera::conversions_"
-    inputs:
-      - repo-template/components/python-library/
-      - repo-template/components/galera/windlass_galera/
-      - tests/components/galera_conversions.py
-      - tests/components/mariadb_fixture.py
-
-  - name: galera-only-member
-    image: members
-    tests:
-      - "windlass-tests::e2e members::galera::the_only_member_"
-    inputs:
-      - repo-template/components/galera/
-      - tests/tests/members/galera.rs
-
-  - name: operations
-    image: members
-    tests:
-      - "windlass-tests::e2e members::operations::"
-    inputs:
-      - tests/tests/members/operations.rs
-      - worker/engine/src/members/resync.rs
-      - worker/report/src/report/log_excerpt.rs
-      - worker/engine/src/roll/blame.rs
-      - worker/node/
-      - worker/cli/src/candidate.rs
-      - worker/cli/src/recovery
-      - worker/cli/src/silent_ports.rs
-
-  - name: restarts
-    image: stack
-    tests:
-      - "windlass-tests::e2e members::restarts::"
-    inputs: [repo-template/components/wireguard/, tests/tests/members/restarts.rs]
-
   - name: galera-faults
     image: members
     tests:
       - "windlass-tests::e2e members::galera::whole_"
+      - "windlass-tests::e2e members::operations::a_database_"
     inputs:
       - repo-template/components/galera/
-      - tests/tests/members/galera.rs
       - tests/tests/members/fixture.rs
-      - worker/engine/src/members/
-      - worker/service/src/members/
-
-  - name: galera-power-cuts
-    image: members
-    tests:
-      - "windlass-tests::e2e members::galera::whole_series_"
-    inputs:
-      - repo-template/components/galera/
       - tests/tests/members/galera.rs
+      - tests/tests/members/operations.rs
+      - worker/cli/src/recovery
       - worker/engine/src/members/
+      - worker/engine/src/roll/blame.rs
+      - worker/node/
+      - worker/report/src/report/log_excerpt.rs
       - worker/service/src/members/
 
   - name: main-job
@@ -1088,16 +1004,6 @@ suites:
     inputs:
       - repo-template/components/databases/
       - repo-template/components/db-proxy/
-      - repo-template/components/stacks/
-      - tests/src/applications/
-      - tests/tests/applications
-
-  - name: applications-recovery
-    image: stack
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e applications::recovery::"
-    inputs:
       - repo-template/components/gluster/
       - repo-template/components/stacks/
       - repo-template/components/swarm/
@@ -1105,28 +1011,21 @@ suites:
       - tests/src/applications/
       - tests/tests/applications
 
-  - name: applications-forwards
+  - name: applications-network
     image: stack
     needs: [authority]
     tests:
       - "windlass-tests::e2e applications::forwards::"
-    inputs:
-      - repo-template/components/firewall/rules.tera
-      - repo-template/components/nat/
-      - tests/tests/applications/forwards.rs
-      - worker/model/src/model/compose/forwards.rs
-
-  - name: applications-isolation
-    image: stack
-    needs: [authority]
-    tests:
       - "windlass-tests::e2e applications::isolation::"
       - "windlass-tests::e2e components::their_packet_rules_"
     inputs:
       - repo-template/components/container-firewall/
       - repo-template/components/firewall/
+      - repo-template/components/nat/
       - tests/packets/
+      - tests/tests/applications/forwards.rs
       - tests/tests/applications/isolation.rs
+      - worker/model/src/model/compose/forwards.rs
 
   - name: applications-storage
     image: stack
@@ -1141,6 +1040,7 @@ suites:
     image: stack
     tests:
       - "windlass-tests::e2e applications::data::data_moves_without_losing_a_write"
+      - "windlass-tests::e2e applications::data::databases_on_another_node_get_folders_and_passwords"
     inputs:
       - repo-template/components/stacks/
       - tests/lab/images/
@@ -1158,17 +1058,6 @@ suites:
       - tests/lab/images/
       - tests/tests/applications/data
       - worker/model/src/model/compose/build
-
-  - name: applications-failures
-    image: stack
-    needs: [python]
-    tests:
-      - "windlass-tests::e2e applications::data::failures_name_their_cause_and_keep_their_logs"
-    inputs:
-      - repo-template/components/stacks/
-      - tests/lab/images/
-      - tests/tests/applications/data
-      - worker/report/src/report/failure.rs
 
   - name: applications-pulls
     image: stack
@@ -1201,33 +1090,18 @@ suites:
       - tests/lab/images/
       - tests/tests/applications/data
 
-  - name: applications-proxies
-    image: stack
-    tests:
-      - "windlass-tests::e2e applications::data::proxies_and_slow_services_recover"
-    inputs:
-      - repo-template/components/stacks/
-      - tests/lab/images/
-      - tests/tests/applications/data
-
-  - name: applications-databases
-    image: stack
-    tests:
-      - "windlass-tests::e2e applications::data::databases_on_another_node_get_folders_and_passwords"
-    inputs:
-      - repo-template/components/stacks/
-      - tests/lab/images/
-      - tests/tests/applications/data
-
   - name: applications-one-node
     image: stack
-    needs: [authority]
+    needs: [authority, python]
     tests:
+      - "windlass-tests::e2e applications::data::services_recover_"
       - "windlass-tests::e2e applications::one_node::"
     inputs:
       - repo-template/components/stacks/
+      - tests/lab/images/
       - tests/src/applications/
       - tests/tests/applications
+      - worker/report/src/report/failure.rs
 
   - name: backups-galera
     image: stack
@@ -1263,36 +1137,24 @@ suites:
 
   - name: backups-tables
     image: stack
-    needs: [mariadb]
-    tests:
-      - "windlass-tests::e2e backups::galera::awkward_"
-    inputs:
-      - repo-template/components/backup
-      - repo-template/components/galera/galera.cnf.tera
-      - tests/components/galera_restores.py
-      - tests/components/mariadb_fixture.py
-      - tests/tests/backups
-
-  - name: dump-loads
-    image: core
     needs: [mariadb, postgresql]
     tests:
-      - "windlass-tests::e2e components::dumps_load_"
-    inputs:
-      - repo-template/components/python-library/
-      - repo-template/components/databases/windlass_load/
-      - repo-template/components/stacks/windlass_stacks/database/source.py
-      - tests/components/dump
-      - tests/components/mariadb_fixture.py
-
-  - name: backups-postgresql
-    image: stack
-    needs: [postgresql]
-    tests:
+      - "windlass-tests::e2e backups::galera::awkward_"
       - "windlass-tests::e2e backups::postgresql::"
+      - "windlass-tests::e2e components::dumps_load_"
+      - "windlass-tests::e2e components::their_postgresql_users_"
     inputs:
       - repo-template/components/backup
+      - repo-template/components/databases/windlass_load/
+      - repo-template/components/galera/galera.cnf.tera
+      - repo-template/components/postgresql-databases/
+      - repo-template/components/python-library/
+      - repo-template/components/stacks/windlass_stacks/database/source.py
       - tests/components/backup_machine.py
+      - tests/components/dump
+      - tests/components/galera_restores.py
+      - tests/components/mariadb_fixture.py
+      - tests/components/postgresql_users_
       - tests/components/wal_
       - tests/tests/backups
 
@@ -1344,90 +1206,46 @@ suites:
   - name: swarm
     image: stack
     tests:
-      - "windlass-tests::e2e members::swarm::lifecycle"
-    inputs:
-      - repo-template/components/swarm/
-      - tests/tests/members/swarm.rs
-      - tests/tests/members/lifecycle.rs
-      - tests/tests/members/fixture.rs
-      - worker/engine/src/members/
-      - worker/service/src/members/
-
-  - name: swarm-docker
-    image: stack
-    tests:
       - "windlass-tests::e2e members::swarm::"
     inputs:
-      - repo-template/components/swarm/
-      - tests/tests/members/swarm.rs
       - repo-template/components/firewall/
-      - tests/tests/members/fixture.rs
-      - worker/engine/src/members/
-      - worker/service/src/members/
-
-  - name: swarm-recovery
-    image: stack
-    tests:
-      - "windlass-tests::e2e members::swarm::recovery_"
-    inputs:
       - repo-template/components/swarm/
-      - tests/tests/members/swarm.rs
       - tests/tests/members/fixture.rs
+      - tests/tests/members/lifecycle.rs
+      - tests/tests/members/swarm.rs
       - worker/engine/src/members/
       - worker/service/src/members/
 
   - name: gluster
     image: stack
-    debian_13: true
-    tests:
-      - "windlass-tests::e2e members::gluster::lifecycle"
-    inputs:
-      - repo-template/components/gluster/
-      - tests/tests/members/gluster.rs
-      - tests/tests/members/lifecycle.rs
-      - tests/tests/members/fixture.rs
-      - worker/engine/src/members/
-      - worker/service/src/members/
-
-  - name: gluster-healing
-    image: stack
-    tests:
-      - "windlass-tests::e2e members::gluster::a_restart_waits_"
-    inputs:
-      - repo-template/components/gluster/
-      - repo-template/components/upgrades/release.sh
-      - tests/tests/members/gluster.rs
-      - tests/tests/members/steps.sh
-
-  - name: gluster-faults
-    image: stack
     tests:
       - "windlass-tests::e2e members::gluster::"
     inputs:
       - repo-template/components/gluster/
-      - tests/tests/members/gluster.rs
-      - tests/tests/members/swarm.rs
+      - repo-template/components/upgrades/release.sh
       - tests/tests/members/fixture.rs
+      - tests/tests/members/gluster.rs
+      - tests/tests/members/lifecycle.rs
+      - tests/tests/members/steps.sh
+      - tests/tests/members/swarm.rs
       - worker/engine/src/members/
       - worker/service/src/members/
 
-  - name: registry
-    image: stack
-    tests:
-      - "windlass-tests::e2e members::registry::"
-    inputs:
-      - repo-template/components/python-library/
-      - repo-template/components/registry
-      - tests/tests/members/registry
-
-  - name: icinga
+  - name: services
     image: stack
     tests:
       - "windlass-tests::e2e members::icinga::"
+      - "windlass-tests::e2e members::registry::"
+      - "windlass-tests::e2e members::restarts::"
     inputs:
       - docs/icinga2.md
       - repo-template/components/icinga2
+      - repo-template/components/python-library/
+      - repo-template/components/registry
+      - repo-template/components/wireguard/
       - tests/tests/members/icinga.rs
+      - tests/tests/members/registry
+      - tests/tests/members/restarts.rs
       - worker/render/src/render/gate_values.rs
 
   - name: databases
@@ -1435,23 +1253,28 @@ suites:
     tests:
       - "windlass-tests::e2e members::databases::"
     inputs:
-      - repo-template/components/python-library/
       - repo-template/components/databases/
       - repo-template/components/db-proxy/
       - repo-template/components/galera/
+      - repo-template/components/python-library/
       - tests/tests/members/database
       - tests/tests/members/fixture.rs
 
-  - name: etcd
+  - name: etcd-rabbitmq
     image: stack
     on_demand: true
     tests:
       - "windlass-tests::e2e members::etcd::"
-    inputs: [repo-template/components/etcd/, tests/tests/members/etcd.rs]
+      - "windlass-tests::e2e members::rabbitmq::"
+    inputs:
+      - repo-template/components/etcd/
+      - repo-template/components/rabbitmq/
+      - tests/tests/members/etcd.rs
+      - tests/tests/members/lifecycle.rs
+      - tests/tests/members/rabbitmq.rs
 
   - name: postgresql-lifecycle
     image: stack
-    debian_13: true
     tests:
       - "windlass-tests::e2e members::postgresql::lifecycle"
     inputs:
@@ -1467,33 +1290,22 @@ suites:
     image: core
     on_demand: true
     tests:
-      - "windlass-tests::e2e members::postgresql::changes_"
+      - "windlass-tests::e2e members::postgresql::faults_"
     inputs:
       - repo-template/components/etcd/
       - repo-template/components/postgresql
       - tests/lab/postgresql/
       - tests/tests/members/postgresql.rs
 
-  - name: postgresql-patroni
-    image: core
-    on_demand: true
-    tests:
-      - "windlass-tests::e2e members::postgresql::patroni_"
-    inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
-
-  - name: postgresql-advice
-    image: core
-    on_demand: true
-    tests:
-      - "windlass-tests::e2e members::postgresql::advice_"
-    inputs: [repo-template/components/etcd/, repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
-
   - name: postgresql-versions
     image: core
     on_demand: true
     tests:
       - "windlass-tests::e2e members::postgresql::major_version_"
-    inputs: [repo-template/components/postgresql/, tests/lab/postgresql/, tests/tests/members/postgresql.rs]
+    inputs:
+      - repo-template/components/postgresql/
+      - tests/lab/postgresql/
+      - tests/tests/members/postgresql.rs
 
   - name: postgresql-site
     image: stack
@@ -1511,17 +1323,15 @@ suites:
 
   - name: postgresql-data
     image: stack
-    needs: [postgresql, python]
+    needs: [python]
     tests:
-      - "windlass-tests::e2e components::their_postgresql_users_"
       - "windlass-tests::e2e postgresql::one_node"
     inputs:
-      - repo-template/components/python-library/
       - repo-template/components/backup
       - repo-template/components/databases/
       - repo-template/components/postgresql
+      - repo-template/components/python-library/
       - repo-template/components/stacks/windlass_stacks/database/
-      - tests/components/postgresql_users_
       - tests/lab/owner.sh
       - tests/lab/postgresql/
       - tests/tests/postgresql.rs
@@ -1533,19 +1343,8 @@ suites:
     inputs:
       - repo-template/components/consul
       - tests/tests/members/consul.rs
+      - tests/tests/members/fixture.rs
       - tests/tests/members/lifecycle.rs
-      - worker/engine/src/members/
-      - worker/service/src/members/
-      - tests/tests/members/fixture.rs
-
-  - name: consul-faults
-    image: members
-    tests:
-      - "windlass-tests::e2e members::consul::whole_"
-    inputs:
-      - repo-template/components/consul
-      - tests/tests/members/consul.rs
-      - tests/tests/members/fixture.rs
       - worker/engine/src/members/
       - worker/service/src/members/
 
@@ -1644,21 +1443,6 @@ suites:
       - worker/service/src/announced_pushes.rs
       - worker/service/src/daemon/app_follow/
 
-  - name: on-the-node
-    image: bare
-    needs: [authority, delay, package]
-    tests:
-      - "windlass-tests::e2e onboarding::on_the_node::"
-    inputs:
-      - packaging/install.sh
-      - tests/lab/busy-apt.sh
-      - tests/lab/delay.py
-      - tests/src/lab/slow_link.rs
-      - tests/tests/onboarding
-      - worker/operations/src/init/
-      - worker/operations/src/remote_worker/
-      - worker/operations/src/setup/
-
   - name: dns-failover
     image: core
     tests: ["windlass-tests::e2e onboarding::dns_failover::"]
@@ -1675,7 +1459,6 @@ suites:
 
   - name: lockouts-network
     image: core
-    debian_13: true
     tests: ["windlass-tests::e2e onboarding::lockouts::the_network_"]
     inputs:
       - repo-template/components/firewall/
@@ -1685,7 +1468,6 @@ suites:
 
   - name: lockouts-sshd
     image: core
-    debian_13: true
     tests: ["windlass-tests::e2e onboarding::lockouts::sshd_"]
     inputs:
       - repo-template/components/sshd/
@@ -1694,18 +1476,24 @@ suites:
       - worker/service/src/roll/access.rs
 
   - name: onboarding
-    needs: [authority]
-    image: core
+    image: bare
+    needs: [authority, delay, package]
     tests:
       - "windlass-tests::e2e onboarding::"
     inputs:
+      - packaging/install.sh
+      - tests/lab/busy-apt.sh
+      - tests/lab/delay.py
+      - tests/lab/wait.sh
+      - tests/src/lab/slow_link.rs
       - tests/tests/onboarding
       - worker/cli/src/doctor_delegation.rs
       - worker/cli/src/doctor_dns.rs
       - worker/cli/src/init.rs
-      - worker/operations/src/init/
       - worker/cli/src/node.rs
+      - worker/operations/src/init/
       - worker/operations/src/node/
+      - worker/operations/src/remote_worker/
       - worker/operations/src/setup/
 
   - name: openvpn
@@ -1718,16 +1506,6 @@ suites:
       - tests/tests/home/fixture.rs
       - tests/tests/home/vpn.rs
 
-  - name: openvpn-changes
-    image: stack
-    tests:
-      - "windlass-tests::e2e home::vpn::changes_"
-      - "windlass-tests::e2e home::vpn::home_gets_"
-    inputs:
-      - repo-template/components/openvpn/
-      - tests/tests/home/fixture.rs
-      - tests/tests/home/vpn.rs
-
   - name: whole-stack
     image: stack
     whole_product: true
@@ -1737,41 +1515,14 @@ suites:
       - "windlass-tests::e2e whole_stack::"
     inputs: [tests/lab/stack/, tests/src/whole_stack.rs, tests/tests/healing.rs, tests/tests/whole_stack.rs]
 
-  - name: healing-services
+  - name: healing
     image: stack
     whole_product: true
     on_demand: true
     needs: [authority]
     tests:
-      - "windlass-tests::e2e healing::each_service_"
-    inputs: [tests/lab/stack/, tests/tests/healing.rs]
-
-  - name: healing-machines
-    image: stack
-    whole_product: true
-    on_demand: true
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e healing::machines_and_"
-    inputs: [tests/lab/stack/, tests/tests/healing.rs]
-
-  - name: healing-series
-    image: stack
-    whole_product: true
-    on_demand: true
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e healing::faults_strike_"
-    inputs: [tests/lab/stack/, tests/tests/healing.rs]
-
-  - name: whole-stack-demo
-    image: stack
-    whole_product: true
-    on_demand: true
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e healing::the_demo_"
-    inputs: [tests/lab/stack/, tests/src/demo/]
+      - "windlass-tests::e2e healing::"
+    inputs: [tests/lab/stack/, tests/src/demo/, tests/src/whole_stack.rs, tests/tests/healing.rs]
 
   - name: home-lab
     image: stack

@@ -1,4 +1,4 @@
-"""Which nodes consul-dns names on vps1 in a partition. The suites `healing-*` have the real Consul, MariaDB and BIND."""
+"""Which nodes consul-dns names on vps1 in a partition. The suite `healing` has the real Consul, MariaDB and BIND."""
 
 import io
 import json

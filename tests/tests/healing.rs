@@ -21,7 +21,7 @@ const MACHINE_FAULTS: [&str; 10] = [
     "node gateway",
     "node homelab",
     "node control",
-    "partition vps1",
+    "partition vps1 during record vps2",
     "offline",
     "node control during firewall vps1",
     "offline during image vps2",
