@@ -239,7 +239,7 @@ fn ci_starts_a_suite_that_never_ran_and_records_its_failure() -> Result<()> {
         "database old 3000\ndatabase-13 old 3000\n",
     )?;
     project.write("long.log", "")?;
-    project.runs("suites ci 300", &["long"])?.ended(1);
+    project.runs("suites ci 700", &["long"])?.ended(1);
     assert_eq!(project.recorded("long").as_deref(), Some("failed"));
     Ok(())
 }
