@@ -99,8 +99,15 @@ impl DnssecFixture {
         Ok(record.with_context(|| said.to_string())?.to_owned())
     }
 
-    /// The registrar's part. Returns when the resolver has it, and the primary has recorded it.
+    /// Returns when the primary has recorded it. No roll may be running.
     pub fn publish(&self, record: &str) -> Result<()> {
+        self.register(record)?;
+        self.cluster.says(&["run", "dnssec", "ds"])?.ended(0);
+        Ok(())
+    }
+
+    /// The registrar's part. Returns when the resolver has it.
+    pub fn register(&self, record: &str) -> Result<()> {
         let world = self.world();
         world.sh(&format!("publish '{record}'"))?;
         let digest = record.rsplit(' ').next().unwrap_or_default();
@@ -110,9 +117,7 @@ impl DnssecFixture {
                 .sh(&ask)
                 .is_ok_and(|ds| ds.trim().rsplit(' ').next() == Some(digest))
         })
-        .context("the resolver has the new DS record")?;
-        self.cluster.says(&["run", "dnssec", "ds"])?.ended(0);
-        Ok(())
+        .context("the resolver has the new DS record")
     }
 
     /// With an empty cache.

@@ -89,7 +89,7 @@ fn switches_off(place: &DnssecFixture, worker: &Worker) -> Result<()> {
     .with_context(|| worker.log_tail(40))?;
     place.expect("www.example.org", Secure)?;
 
-    place.publish("")?;
+    place.register("")?;
     until_rolled(worker, &commit)?;
     place.serial()?;
     let answer = place.expect("+dnssec www.example.org", Insecure)?;
