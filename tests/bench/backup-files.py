@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -B
-"""Measures the backup and restore of small files. The arguments are numbers of files; docs/benchmarks.md has the method."""
+"""Measures the backup and restore of small files. The arguments are numbers of files; docs/sizing.md has the method."""
 
 import sys
 import tempfile

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Compiles what the demo plays and no more: CONTRIBUTING.md, "The demo's build".
+# Compiles what the demo plays and no more: tests/README.md, "Build times".
 #   build.sh [OPTION OF CARGO...]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
