@@ -33,10 +33,13 @@ pub(super) fn line_origin(
         section_head(&lines, line).and_then(|head| lines.get(head).copied()),
         Some(path.as_str()),
     ];
-    let found = places
-        .into_iter()
-        .flatten()
-        .find_map(|place| named_in(place, &meta.inputs));
+    let [in_line, in_head, in_path] = places.map(|place| named_in(place?, &meta.inputs));
+    // A site's backend has a line for each node.
+    let is_node = |file: &str| file.starts_with("nodes/");
+    let found = match (in_line, in_head) {
+        (Some(line), Some(head)) if is_node(line) && !is_node(head) => in_head,
+        _ => in_line.or(in_head).or(in_path),
+    };
     Some(match found {
         Some(definition) => LineOrigin {
             at: Location::file(definition),
@@ -149,8 +152,7 @@ mod tests {
 
     #[test]
     fn else_the_section_names_it_even_when_the_line_names_a_node() {
-        let text =
-            "backend site_blog\n  # shop is elsewhere\n\n  timeout conect 5s\nbackend other\n";
+        let text = "backend site_blog\n  # shop is elsewhere\n\n  server vps1 :80 maxcon 5\nbackend other\n";
         assert_eq!(origin(&SITES, "/etc/x", text, 4), "sites/blog.yaml");
     }
 
