@@ -140,7 +140,7 @@ files:
     mode: "0640"
     owner: root:haproxy
   # This `each` has one item, and only names the list.
-  - each: stack_ports in [[o.port for o in offers.ports if o.component == "stacks"] | unique]
+  - each: stack_ports in [[o.port | int for o in offers.stack_ports | default(value=[])] | unique]
     when: '[r for r in routes if r.port and r.port in stack_ports and r.health?.path == "/"] | length > 0'
     path: /etc/haproxy/rest.lua
     source: rest.lua

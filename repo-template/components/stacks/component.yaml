@@ -66,6 +66,11 @@ offers:
         and (definitions.databases[stack.value.database].engine | default(value="mariadb") == "mariadb"
         or [n.name for n in nodes if "consul" in n.roles] == [n.name for n in nodes if "postgresql" in n.roles or "etcd" in n.roles])
       port: "{{ port.published }}/{{ port.protocol }}"
+  # For haproxy, whose checks of these ports may rest.
+  stack_ports:
+    - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
+      when: node.name in service.value.nodes
+      port: "{{ port.published }}"
   # For haproxy: an open connection would keep requests with the old container.
   switched_ports:
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
