@@ -175,7 +175,7 @@ def _mark(request: Json) -> Mark:
     server = json.loads(_sql(SERVER))
     # Each closed log travels to the standbys at its full size, so an idle cluster closes none.
     # With several stores, the newest mark may be that of another.
-    newest = runtime_file("mark")
+    newest = runtime_file("mark.json")
     for last in [request["last"], newest.exists() and read_json(newest)] if request["last"] else []:
         if last and plan.is_idle(Mark.parse(last), server):
             return replace(Mark.parse(last), time=server["time"])
