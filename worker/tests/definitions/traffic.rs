@@ -6,10 +6,27 @@ use crate::definitions::recipes;
 
 const NODES: [&str; 3] = ["192.0.2.11", "198.51.100.12", "203.0.113.13"];
 const SHOP: &str = "https://shop.example.org";
+/// Plain sites, which need no recipe.
+const SITES: [(&str, &str); 3] = [
+    (
+        "sites/api.yaml",
+        "hosts: [shop.example.org]\npath: [/api, /websocket]\non: { role: web }\nport: 8092\n",
+    ),
+    (
+        "sites/wiki.yaml",
+        "hosts: [wiki.example.org]\non: { role: web }\nport: 8091\n",
+    ),
+    (
+        "sites/cloud.yaml",
+        "hosts: [cloud.example.org]\non: { role: web }\nport: 8096\nhealth: { status: [200, 302] }\n",
+    ),
+];
 
 fn started(more: &[(&str, &str)]) -> Edge {
     let dir = tempfile::tempdir().unwrap();
-    let repository = recipes::all(&self_signed(dir.path(), "office")).with(more);
+    let repository = recipes::all(&self_signed(dir.path(), "office"))
+        .with(&SITES)
+        .with(more);
     let users = "\u{feff}ann:secret\r\n# The team:x\r\nbob:a:b c#d\n\nzoe:grün";
     let bundle = repository.with_secret("staging_users", users).bundle();
     Edge::start(dir, &bundle, &NODES)
