@@ -17,7 +17,7 @@ release:
   suites:
     # `make test`: one file for a site, `windlass diff`, the real checkers, the surface of earlier releases.
     - suite: test
-    # The long searches and tables that `make test` leaves out.
+    # The long searches, and the tables of definitions that the program must accept or refuse.
     - suite: searches
     # A push deploys a Compose application with its database, and a bad release is rolled back.
     - suite: main-job
@@ -71,17 +71,14 @@ suites:
       - windlass-tests::bin/suites
       - "windlass-tests::e2e cli::"
       - "windlass-tests::e2e components::"
-      - "windlass-tests::e2e forge::clients::"
       - "windlass-tests::e2e forge::held::"
       - "windlass-tests::e2e forge::quirks::"
       - "windlass-tests::e2e forge::rights::"
-      - "windlass-tests::e2e forge::setting_up::"
       - "windlass-tests::e2e kept::databases::"
       - "windlass-tests::e2e members::lifecycle::"
       - "windlass-tests::e2e queue::conforms::rabbitmq_3::rabbitmq_keeps_"
       - "windlass-tests::e2e queue::conforms::the_workers_own_"
       - "windlass-tests::e2e queue::conforms::two_with_one_table_"
-      - "windlass-tests::e2e secrets::"
       - "windlass-tests::e2e setup::only_"
       - "windlass-tests::e2e setup::tests_"
       - "windlass-tests::e2e setup::without_root_"
@@ -89,7 +86,7 @@ suites:
       - "windlass-tests::e2e setup::a_run_"
       - "windlass-tests::e2e systems::reload::"
       - "windlass::integration daemon::routes::"
-      - "windlass::integration definitions::"
+      - "windlass::integration definitions::together::all_components_"
       - "windlass::integration manual::"
       - "windlass::integration schemas::"
       - "windlass::integration starter_checks::"
@@ -103,7 +100,6 @@ suites:
       - repo-template/README.md
       - repo-template/docs/
       - tests/tests/architecture
-      - tests/tests/secrets.rs
       - tests/components/
       - tests/shellcheck/
       - tests/tests/components.rs
@@ -199,67 +195,15 @@ suites:
       - "windlass-service roll::tests::turns::a_worker_that_wakes_at_any_"
       - "windlass-service roll::tests::turns::any_fault_"
       - "windlass-tests::e2e cli::examples::"
+      - "windlass-tests::e2e cli::formats::"
       - "windlass-tests::e2e cli::keys::"
       - "windlass-tests::e2e cli::terminal::"
       - "windlass-tests::e2e components::the_slow_"
+      - "windlass-tests::e2e forge::clients::"
       - "windlass-tests::e2e forge::quirks::an_item_after_"
-      - "windlass-tests::e2e forge::setting_up::a_new_secret_"
-      - "windlass::integration definitions::carriers::an_unclear_"
-      - "windlass::integration definitions::carriers::only_the_carrier_"
-      - "windlass::integration definitions::component_rules::a_resolver_"
-      - "windlass::integration definitions::component_rules::an_elected_"
-      - "windlass::integration definitions::component_rules::only_its_"
-      - "windlass::integration definitions::component_rules::what_a_gate_"
-      - "windlass::integration definitions::compose::builds::a_service_starts_"
-      - "windlass::integration definitions::compose::builds::only_what_"
-      - "windlass::integration definitions::compose::data::well_known_"
-      - "windlass::integration definitions::compose::refusals::a_key_that_is_not_honoured_"
-      - "windlass::integration definitions::copies::advice::"
-      - "windlass::integration definitions::copies::example::the_"
-      - "windlass::integration definitions::copies::merging::the_base_"
-      - "windlass::integration definitions::copies::pins::a_wrong_"
-      - "windlass::integration definitions::copies::pins::add_"
-      - "windlass::integration definitions::copies::pins::the_update_"
-      - "windlass::integration definitions::copies::releases::an_unedited_"
-      - "windlass::integration definitions::copies::releases::each_"
-      - "windlass::integration definitions::copies::releases::edits_"
-      - "windlass::integration definitions::copies::releases::origin_"
-      - "windlass::integration definitions::dns_data::a_mail_"
-      - "windlass::integration definitions::dns_data::an_alias_"
-      - "windlass::integration definitions::gates::each_site_"
-      - "windlass::integration definitions::generated::"
-      - "windlass::integration definitions::host_names::each_"
-      - "windlass::integration definitions::host_names::zones_"
-      - "windlass::integration definitions::kinds::loops::a_throw_"
-      - "windlass::integration definitions::kinds::loops::a_wrong_"
-      - "windlass::integration definitions::kinds::remarks::diff_"
-      - "windlass::integration definitions::kinds::secrets::mistakes_"
-      - "windlass::integration definitions::lockouts::modes_"
-      - "windlass::integration definitions::mistakes::mistakes_"
-      - "windlass::integration definitions::mistakes::users_"
-      - "windlass::integration definitions::networks::a_"
-      - "windlass::integration definitions::networks::mistakes_"
-      - "windlass::integration definitions::networks::two_"
-      - "windlass::integration definitions::once_first::a_"
-      - "windlass::integration definitions::once_first::after_"
-      - "windlass::integration definitions::once_first::files_"
-      - "windlass::integration definitions::once_first::mistakes_"
-      - "windlass::integration definitions::once_first::the_next_"
-      - "windlass::integration definitions::repeated_steps::what_a_template_"
-      - "windlass::integration definitions::stack_changes::commands::a_new_password_"
-      - "windlass::integration definitions::stack_changes::commands::ignored_"
-      - "windlass::integration definitions::stack_changes::data::a_change_that_harms_"
-      - "windlass::integration definitions::stack_changes::forwards::the_forward_"
-      - "windlass::integration definitions::tasks::mistakes_"
-      - "windlass::integration definitions::together::a_"
-      - "windlass::integration definitions::together::an_"
-      - "windlass::integration definitions::together::keys_"
-      - "windlass::integration definitions::together::only_"
-      - "windlass::integration definitions::topologies::a_commit_"
-      - "windlass::integration definitions::topologies::good_"
-      - "windlass::integration definitions::topologies::no_policy_"
-      - "windlass::integration definitions::variables::declarations::ordinary_"
-      - "windlass::integration definitions::variables::generated::an_editor_"
+      - "windlass-tests::e2e forge::setting_up::"
+      - "windlass-tests::e2e secrets::"
+      - "windlass::integration definitions::"
       - "windlass::integration starter_checks::a_rich_rule_"
       - "windlass::integration starter_checks::rules_of_ufw_"
       - "windlass::integration starter_checks::the_zone_for_"
@@ -269,6 +213,7 @@ suites:
       - tests/tests/cli
       - tests/tests/components.rs
       - tests/tests/forge/
+      - tests/tests/secrets.rs
       - worker/adapters/src/check/
       - worker/adapters/src/forge/
       - worker/catalog/
