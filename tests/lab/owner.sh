@@ -42,7 +42,8 @@ init_of() {
     for file in /sys/fs/cgroup/{,*/}"windlass-lab-$LAB-$1"/payload/init.scope/cgroup.procs; do
         [ -e "$file" ] || continue
         while read -r pid; do
-            if grep -qs '^NSpid:.*\s1$' "/proc/$pid/status"; then echo "$pid" && return; fi
+            # In a trap, a bare `return` has the status of the command that failed.
+            if grep -qs '^NSpid:.*\s1$' "/proc/$pid/status"; then echo "$pid" && return 0; fi
         done <"$file"
     done
     fail "$1 is not running"

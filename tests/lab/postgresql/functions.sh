@@ -118,6 +118,6 @@ diagnose() {
     windlass status || true
     on store 'journalctl -u windlass -o cat -n 40' || true
     for node in $(members); do
-        on "$node" 'journalctl -n 40 -u windlass-patroni -u windlass-db-proxy; timeout 10 docker ps --all' || true
+        on "$node" 'journalctl -n 200 -u windlass-patroni -u windlass-postgresql-guard -u windlass-db-proxy; timeout 10 docker ps --all' || true
     done
 }
