@@ -15,7 +15,7 @@
 release:
   minutes: 150
   suites:
-    # `make test`: one file for a site, `windlass diff`, the real checkers, the surface of earlier releases.
+    # `make test`: the unit tests, the real checkers, the surface of earlier releases.
     - suite: test
     # The long searches, and the tables of definitions that the program must accept or refuse.
     - suite: searches
