@@ -126,11 +126,12 @@
     finds: forward-silent 2525
     turn: vps2
 
+# These services run for up to a second, so the soak must be longer.
 - - name: a service without a gate that crashes
     given: >-
       service queue 'sleep infinity'; service clock 'sleep infinity'; watched clock
     edit: >-
-      service queue 'timeout 1 sleep 9'
+      policy min_healthy_time 4s; service queue 'timeout 1 sleep 9'
     finds: service-failed queue.service
     turn: vps1
   - name: a service that ends quietly
