@@ -17,6 +17,8 @@ secrets:
 offers:
   ports:
     - { port: [4369, 25672], on: "{{ vars.network }}" }
+    # The other members connect to a running rabbitmqctl to answer commands such as list_queues.
+    - { port: "35672:35682", on: "{{ vars.network }}" }
     - { port: 5672, on: local }
 
 packages: [rabbitmq-server, iproute2]

@@ -84,9 +84,10 @@ fn lifecycle() -> Result<()> {
     let (mut lab, cluster) = defined()?;
     lifecycle::run_provisioned(&mut lab, &cluster, &RABBITMQ, provision)?;
     // The replacement has its own replica, so the queue survives the next loss too.
-    let replicas = lab
-        .node("vps2")
-        .sh("rabbitmqctl list_queues --vhost windlass online")?;
-    assert_eq!(replicas.matches("rabbit@").count(), 3, "{replicas}");
+    for node in lab.nodes() {
+        let replicas = node.sh("rabbitmqctl list_queues --vhost windlass online")?;
+        assert_eq!(replicas.matches("rabbit@").count(), 3, "{replicas}");
+        assert!(!replicas.contains("badrpc"), "{replicas}");
+    }
     a_member_that_starts_before_the_mesh_rejoins(&lab, &cluster)
 }
