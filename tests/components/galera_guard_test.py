@@ -50,10 +50,16 @@ class Decisions(unittest.TestCase):
                 "wsrep_cluster_size": present,
                 "wsrep_cluster_weight": votes_left,
             }
-            sql = Mock(return_value="pc.weight = 1;")
+            sql = Mock(side_effect={"SELECT @@wsrep_provider_options": "pc.weight = 1;"}.get)
             with patch.dict(GUARD, sql=sql, wsrep_status=status.copy, VOTE_PAUSE=0):
                 self.assertEqual(GUARD["give_up_vote"](members, {**status, "wsrep_cluster_weight": votes}), leaves, name)
             self.assertEqual("pc.weight=0" in str(sql.call_args), leaves, name)
+
+    def test_the_weight_is_set_in_its_own_variable_where_there_is_one(self):
+        sql = Mock(return_value="wsrep_provider_pc_weight\t1")
+        with patch.dict(GUARD, sql=sql):
+            GUARD["set_weight"](0)
+        sql.assert_called_with("SET GLOBAL wsrep_provider_pc_weight = 0")
 
     def test_progress(self):
         transfer = ["mariadbd", "bash", "socat"]

@@ -172,6 +172,14 @@ def have_enough_votes(members: int) -> bool:
     return are_enough(int(status["wsrep_cluster_weight"]), members, status)
 
 
+def set_weight(weight: int) -> None:
+    """MariaDB 11 has a variable for each of Galera's options, and then refuses to change them in the list."""
+    if sql("SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_pc_weight'"):
+        sql(f"SET GLOBAL wsrep_provider_pc_weight = {weight}")
+    else:
+        sql(f"SET GLOBAL wsrep_provider_options = 'pc.weight={weight}'")
+
+
 def give_up_vote(members: int, status: dict[str, str]) -> bool:
     """Returns whether this member may now leave.
 
@@ -186,13 +194,13 @@ def give_up_vote(members: int, status: dict[str, str]) -> bool:
     (weight,) = re.findall(r"pc\.weight = (\d+)", sql("SELECT @@wsrep_provider_options"))
     may_leave = False
     try:
-        sql("SET GLOBAL wsrep_provider_options = 'pc.weight=0'")
+        set_weight(0)
         if have_enough_votes(members):
             time.sleep(VOTE_PAUSE)
             may_leave = have_enough_votes(members)
     finally:
         if not may_leave:
-            sql(f"SET GLOBAL wsrep_provider_options = 'pc.weight={weight}'")
+            set_weight(int(weight))
     return may_leave
 
 
