@@ -115,9 +115,12 @@ bootstrap() {
     if [ -s $data/id ] && [ -d $data/member/wal ]; then
         [ -n "${WINDLASS_GIVEN_UP:-}" ] || { restart; return; }
         # This keeps the keys and removes the other members. These stop as soon as they reach this one.
-        start ETCD_FORCE_NEW_CLUSTER=true
+        start ETCD_FORCE_NEW_CLUSTER=true ETCD_SNAPSHOT_COUNT=1
         # Its keys may be stale, and elect a PostgreSQL member that lacks commits. This tells the others not to rewind.
         patiently "etcd does not start" windlass-etcdctl put /windlass/postgresql/etcd-override "$id"
+        # After a crash, the forced start drops log entries that are already applied, so a member that replayed the log
+        # would get other keys. A restart forgets the log up to the last snapshot, and new members copy the keys instead.
+        start
     else
         put_data_aside
         mark_unfinished

@@ -73,6 +73,15 @@ stale_standby_refused() {
     contains newest sql notes "SELECT text FROM notes_note WHERE text = 'newest'"
 }
 
+# Patroni's updates are conditional on revisions, so members that count them differently drift apart.
+etcd_agrees() {
+    local node revision
+    revision=$(on vps1 'windlass-etcdctl put /probe 1 --write-out json' | jq -e .header.revision)
+    for node in $(members); do
+        contains "\"mod_revision\":$revision," on "$node" 'windlass-etcdctl get /probe --write-out json'
+    done
+}
+
 # The survivor lacks an acknowledged commit. Patroni would rewind it away on the others as soon as etcd is whole again.
 overridden() {
     local survivor former node
@@ -92,6 +101,7 @@ overridden() {
     windlass bootstrap postgresql "$survivor" --confirm postgresql
     settled
     etcd_has vps1 vps2 vps3
+    etcd_agrees
     contains alone sql notes "SELECT text FROM notes_note WHERE text = 'alone'"
     contains 0 sql notes "SELECT count(*) FROM notes_note WHERE text = 'given up'"
     for node in $(members | grep -vx "$survivor"); do keeps "$node" 'given up'; done
