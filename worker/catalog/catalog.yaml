@@ -373,3 +373,18 @@ fixes:
     after: "0.4.0"
     kind: other
     problem: a member whose brick was intact does not rejoin after a resync
+  - id: etcd-override
+    components: [etcd]
+    after: "0.4.0"
+    kind: data
+    problem: after a manual override, the members can have different keys, and a later failover blocks PostgreSQL's writes
+  - id: galera-full-disk-13
+    components: [galera]
+    after: "0.4.0"
+    kind: other
+    problem: on Debian 13, one member's full disk blocks all writes
+  - id: rabbitmqctl-ports
+    components: [rabbitmq]
+    after: "0.4.0"
+    kind: other
+    problem: the firewall makes `rabbitmqctl list_queues` time out
