@@ -43,6 +43,8 @@ const RELEASE: &str = "release:
   suites: [{ suite: test }, { suite: database-13, components: [db] }]
 ";
 
+const OUTDATED: &str = "long old 1\ndatabase old 1\ndatabase-13 old 1\n";
+
 const LOG_CALL: &str =
     r#"echo "${0##*/} $*${WINDLASS_LAB_DEBIAN:+ on $WINDLASS_LAB_DEBIAN}" >>calls.log"#;
 
@@ -139,6 +141,7 @@ impl Project {
 #[test]
 fn the_default_run_names_what_it_skipped_and_what_it_left_out() -> Result<()> {
     let project = Project::new()?;
+    project.write("tests/suites.lock", OUTDATED)?;
     project
         .runs("suites test", &["quick", "smoke"])?
         .ended(0)
@@ -150,7 +153,7 @@ fn the_default_run_names_what_it_skipped_and_what_it_left_out() -> Result<()> {
         project.read("calls.log"),
         "setup.sh test lab\nbuild.sh core\n"
     );
-    assert_eq!(project.read("tests/suites.lock"), "");
+    assert_eq!(project.read("tests/suites.lock"), OUTDATED);
 
     project.script(
         "tests/lab/preflight.sh",
@@ -167,14 +170,27 @@ fn the_default_run_names_what_it_skipped_and_what_it_left_out() -> Result<()> {
         .runs("suites test --suite database", &[])?
         .ended(1)
         .names(&["not run"]);
-    assert_eq!(project.read("tests/suites.lock"), "");
+    assert_eq!(project.read("tests/suites.lock"), OUTDATED);
     project.runs("suites test recorded", &[])?.ended(1);
+    Ok(())
+}
+
+#[test]
+fn the_default_run_fails_until_every_suite_has_passed_or_failed() -> Result<()> {
+    let project = Project::new()?;
+    project.write("tests/suites.lock", "database old 1\n")?;
+    let refused = project.runs("suites test", &[])?.ended(2);
+    refused.names(&["make test SUITE=\"long database-13\""]);
+    let advised = "touch long.log; suites test --suite long --suite database-13";
+    project.runs(advised, &["database13", "long"])?.ended(1);
+    project.runs("suites test", &["quick", "smoke"])?.ended(0);
     Ok(())
 }
 
 #[test]
 fn without_nextest_the_same_tests_run() -> Result<()> {
     let project = Project::new()?;
+    project.write("tests/suites.lock", OUTDATED)?;
     let plain = r#"[ "$1" != --as-root ] || shift; [ "$1" != nextest ] && exec cargo "$@""#;
     project.script("scripts/cargo.sh", plain)?;
     project
@@ -239,7 +255,7 @@ fn ci_starts_a_suite_that_never_ran_and_records_its_failure() -> Result<()> {
         "database old 3000\ndatabase-13 old 3000\n",
     )?;
     project.write("long.log", "")?;
-    project.runs("suites ci 700", &["long"])?.ended(1);
+    project.runs("suites ci 300", &["long"])?.ended(1);
     assert_eq!(project.recorded("long").as_deref(), Some("failed"));
     Ok(())
 }

@@ -18,6 +18,7 @@ use anyhow::{Context as _, Result, ensure};
 use clap::Parser;
 
 use catalog::{Catalog, Job};
+use passes::{LOCK, Passes};
 use runner::Runner;
 use sources::Sources;
 
@@ -91,10 +92,11 @@ fn run(command: Command) -> Result<bool> {
             runner.list(&jobs, release);
             return Ok(true);
         }
-        // Other runs do not check the time, so that a shortened suite can record its new one.
+        // Other runs do not check the record, so that a new or shortened suite can add to it.
         Command::Test { suite, filter } if suite.is_empty() && filter.is_empty() => {
             may_skip = true;
             release.check_time(&runner.passes)?;
+            check_results(suites, &runner.passes)?;
             runner.run(default)?;
         }
         Command::Test { suite, filter } => run_chosen(&mut runner, &jobs, &suite, &filter)?,
@@ -132,6 +134,18 @@ fn run(command: Command) -> Result<bool> {
         }
     }
     Ok(runner.report(&jobs, may_skip))
+}
+
+/// A suite that has never run proves nothing, and may not even pass.
+fn check_results(suites: &[Job<'_>], passes: &Passes) -> Result<()> {
+    let names = suites.iter().map(|job| job.name.as_str());
+    let unrecorded = Vec::from_iter(names.filter(|name| !passes.has_result(name)));
+    ensure!(
+        unrecorded.is_empty(),
+        "not every suite has a recorded result: run `make test SUITE=\"{}\"`, and commit {LOCK}",
+        unrecorded.join(" ")
+    );
+    Ok(())
 }
 
 fn all_named<'a, 'b>(jobs: &'a [Job<'b>], names: &[String]) -> Result<Vec<&'a Job<'b>>> {

@@ -73,6 +73,11 @@ impl Passes {
         recorded.is_some_and(|(digests, _)| *digests == now.to_string())
     }
 
+    /// Whether a pass or a failure is recorded, on whatever sources.
+    pub fn has_result(&self, suite: &str) -> bool {
+        self.suites.contains_key(suite)
+    }
+
     pub fn duration(&self, suite: &str) -> Option<Duration> {
         self.suites
             .get(suite)

@@ -7,13 +7,13 @@ use std::time::Duration;
 use crate::catalog::Job;
 use crate::runner::Runner;
 
-/// A suite that takes longer should be split.
-const SUITE_LIMIT: Duration = Duration::from_secs(8 * 60);
-
-/// Those of the newest change come before older ones.
+/// Those that never ran come first, then those of the newest change.
 pub fn due<'a, 'b>(jobs: &'a [Job<'b>], runner: &Runner<'_>) -> Vec<&'a Job<'b>> {
     let mut due: Vec<_> = jobs.iter().filter(|job| runner.is_due(job)).collect();
-    due.sort_by_cached_key(|job| (Reverse(last_change(job)), job.is_repeat));
+    due.sort_by_cached_key(|job| {
+        let has_run = runner.passes.has_result(&job.name);
+        (has_run, Reverse(last_change(job)), job.is_repeat)
+    });
     due
 }
 
@@ -31,8 +31,9 @@ fn last_change(job: &Job<'_>) -> u64 {
 }
 
 /// A suite is never cut short, so it starts only if a slower run than its last one would fit.
+/// One that never ran starts while any time is left: a guess could keep it out for ever.
 pub fn fits(last: Option<Duration>, left: Duration) -> bool {
-    last.unwrap_or(SUITE_LIMIT).mul_f32(1.2) <= left
+    !left.is_zero() && last.is_none_or(|last| last.mul_f32(1.2) <= left)
 }
 
 #[cfg(test)]
@@ -45,8 +46,8 @@ mod tests {
             (Some(400), 500, true),
             (Some(400), 450, false),
             (Some(10), 0, false),
-            (None, 600, true),
-            (None, 500, false),
+            (None, 1, true),
+            (None, 0, false),
         ] {
             let allowed = fits(last.map(Duration::from_secs), Duration::from_secs(left));
             assert_eq!(allowed, starts, "{last:?} {left}");
