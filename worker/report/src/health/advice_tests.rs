@@ -304,6 +304,30 @@ fn only_a_new_member_that_nothing_holds_up_is_progress() {
     }
 }
 
+#[test]
+fn a_node_whose_first_release_was_rolled_back_is_not_being_set_up() {
+    let mut facts = facts(vec![standing("db")]);
+    let Some(NodeObservation::State(state)) = facts.observed.nodes.get_mut(&node("vps1")) else {
+        panic!("vps1 has no state");
+    };
+    state.current = None;
+    facts.standings[0].founded = Some(fixtures::now());
+    for (machines, is_missing) in [
+        (vec![member("vps1", false), member("vps2", true)], true),
+        // It was to be an additional member.
+        (vec![member("vps2", true)], false),
+    ] {
+        facts.standings[0].machines = machines;
+        let db = &facts.standings[0];
+        assert_eq!(!facts.missing(db).is_empty(), is_missing);
+        assert!(!facts.is_converging(db));
+        if is_missing {
+            let headline = only_alert(&facts).message.headline.plain();
+            assert!(headline.starts_with("db is degraded"), "{headline}");
+        }
+    }
+}
+
 pub(super) fn application(name: &str, on: &str, exit: i32, line: &str) -> WatchReading {
     let view = WatchView {
         application: Some(name.to_owned()),

@@ -51,9 +51,11 @@ pub(super) enum UnitActivity {
 }
 
 /// Whether a turn has left the component's actions for later, so that it need not work yet.
+/// The mark stays when a rollback removes the component, and then means nothing.
 pub(super) fn is_deferred(state: &NodeState, component: &ComponentName) -> bool {
     let marks = state.components.get(component);
-    marks.is_some_and(|marks| marks.due.contains(&DueMark::Apply))
+    state.component(component).is_some()
+        && marks.is_some_and(|marks| marks.due.contains(&DueMark::Apply))
 }
 
 fn units(state: &NodeState) -> impl Iterator<Item = (&ComponentName, &String)> {
