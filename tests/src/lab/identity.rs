@@ -18,6 +18,12 @@ const DOCKER_CGROUPS: &str = "[Service]
 ExecStartPre=-sh -c 'for c in cpu cpuacct cpuset memory devices freezer blkio pids; do \
 mount -o remount,bind,rw /sys/fs/cgroup/$$c 2>/dev/null; done'
 ";
+/// On Debian, the processes of SSH sessions share one CPU weight. With cgroup v1 each would have
+/// its own, and a roll's probes would starve the application that they ask.
+const SSH_CGROUP: &str = "[Service]
+ExecStartPost=-sh -c 'cd /sys/fs/cgroup/cpu 2>/dev/null || exit 0; \
+mount -o remount,bind,rw . && mkdir -p ssh && echo $MAINPID >ssh/cgroup.procs'
+";
 
 /// Made by us, so that its public half is known before the node is: host keys are pinned.
 pub(super) fn make_host_key(node: &Node) -> Result<String> {
@@ -62,6 +68,8 @@ pub(super) fn write(node: &Node, all: &[Node]) -> Result<()> {
     if node.may_run_docker() {
         let drop_in = "etc/systemd/system/docker.service.d/lab.conf";
         put(&root, drop_in, DOCKER_CGROUPS)?;
+        let drop_in = "etc/systemd/system/ssh.service.d/lab.conf";
+        put(&root, drop_in, SSH_CGROUP)?;
     }
     let key = fs::read_to_string(state_dir(node.lab()).join("key.pub"))?;
     put(&root, "root/.ssh/authorized_keys", &key)?;
