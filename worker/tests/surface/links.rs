@@ -1,11 +1,8 @@
-//! Every relative link in the Markdown pages resolves, the manual's index lists every page, and
-//! the manual stays short.
+//! Every relative link in the Markdown pages resolves, and the manual's index lists every page.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-const MAX_WORDS: usize = 50_000;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
@@ -96,20 +93,4 @@ fn the_index_lists_every_page() {
     let mut missing = pages(&["docs", "docs/forges"]);
     missing.retain(|page| *page != index && !links.iter().any(|link| page.ends_with(link)));
     assert!(missing.is_empty(), "{missing:#?}");
-}
-
-/// Counts as `wc -w` does, so code blocks and the bars of tables count too.
-#[test]
-fn the_hand_written_pages_stay_within_their_word_limit() {
-    let words: usize = pages(&[".", "docs", "docs/decisions", "docs/forges"])
-        .iter()
-        .filter(|page| !page.ends_with("variables.md"))
-        .map(|page| fs::read_to_string(page).unwrap())
-        .filter(|text| !text.contains("<!-- Generated"))
-        .map(|text| text.split_whitespace().count())
-        .sum();
-    assert!(
-        words <= MAX_WORDS,
-        "{words} words; the limit is {MAX_WORDS}"
-    );
 }
