@@ -3,7 +3,7 @@
 .PHONY: help setup demo check test test-due test-release test-all suites lint bench dist package image lab-base lab-up lab-ssh lab-down
 BASE ?= core
 NODE ?= vps1
-# DEBIAN=13: the lab's machines have that release.
+# DEBIAN=12: the lab's machines have that release instead of 13.
 export WINDLASS_LAB_DEBIAN = $(DEBIAN)
 LAB = scripts/cargo.sh build --quiet -p windlass-tests --bin lab && $${CARGO_TARGET_DIR:-target}/debug/lab
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds a base image of the lab and prints its directory; does nothing if it is there already.
 #   build.sh [--path] core|members|stack|bare   --path only prints where it is, or would be
-#   WINDLASS_LAB_DEBIAN=13                      of Debian 13 instead of 12
+#   WINDLASS_LAB_DEBIAN=12                      of Debian 12 instead of 13
 # The directory's name is the digest of this recipe, so that a changed recipe is a new image. A build
 # that is killed leaves no image: everything happens in a private mount namespace and beside the
 # final name, which only a complete image gets.
@@ -9,7 +9,7 @@ set -euo pipefail
 
 here=$(dirname "$(readlink -f "$0")")
 cache=${WINDLASS_LAB_CACHE:-/var/cache/windlass-lab}
-release=${WINDLASS_LAB_DEBIAN:-12}
+release=${WINDLASS_LAB_DEBIAN:-13}
 case $release in
 12) suite=bookworm ;;
 13) suite=trixie ;;
