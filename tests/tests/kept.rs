@@ -6,6 +6,7 @@ mod archive;
 mod baselines;
 mod databases;
 mod fixture;
+mod followed;
 mod killed;
 mod lost;
 mod packing;

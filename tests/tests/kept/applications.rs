@@ -20,7 +20,7 @@ const SNAPSHOT: &str = "at-rest";
 const PATIENCE: Duration = Duration::from_secs(120);
 const DATA: &str = "var/lib/docker/swarm var/lib/docker/volumes/notes_pages var/lib/mysql/grastate.dat \
     var/backups/windlass srv/backups srv/letters root/registry-5000* root/built.* root/before-live \
-    var/lib/postgresql/windlass var/backups/windlass-postgresql";
+    root/frames.json var/lib/postgresql/windlass var/backups/windlass-postgresql";
 /// The backups never become too old for `status`.
 const STORE: &str = "max_age: 20000d, max_restored_age: 20000d, logs_at: 2099-01-01, drill_at:";
 const PSQL: &str = r#"windlass-stacks exec wiki db sh -c 'PGPASSWORD=wiki psql -qAt -v ON_ERROR_STOP=1 -h 127.0.0.1 -U wiki postgres'"#;
@@ -36,6 +36,12 @@ fn what_b94cd864_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()>
 #[ignore = "lab: needs root"]
 fn what_1459791f_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()> {
     read(&Archive::of_applications("1459791f"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_f563fb27_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()> {
+    read(&Archive::of_applications("f563fb27"))
 }
 
 /// Without `RELEASE` it only proves that the next release can be recorded.
@@ -55,8 +61,10 @@ fn text(name: &str) -> Result<String> {
 }
 
 /// Runs a function of `steps.sh`.
-fn step(node: &Node, name: &str) -> Result<()> {
-    fs::write(node.root().join("root/steps.sh"), text("steps.sh")?)?;
+pub(super) fn step(node: &Node, name: &str) -> Result<()> {
+    for script in ["steps.sh", "programs.py", "frames.py"] {
+        fs::write(node.root().join("root").join(script), text(script)?)?;
+    }
     node.sh(&format!("sh /root/steps.sh {name}")).map(drop)
 }
 
@@ -140,7 +148,6 @@ fn read(archive: &Archive) -> Result<()> {
     // Release 0.3.0 had neither a PostgreSQL cluster nor builds.
     let has_postgresql = place.path("cluster/databases/ledger.yaml").exists();
     if has_postgresql {
-        fs::write(node.root().join("root/programs.py"), text("programs.py")?)?;
         step(node, "prepare_postgresql")?;
     }
     step(node, "boot")?;
@@ -207,7 +214,7 @@ fn old_snapshots_are_restored(place: &StoredClusterFixture, node: &Node) -> Resu
 }
 
 /// The command must succeed.
-fn windlass(place: &StoredClusterFixture, line: &str) -> Result<Said> {
+pub(super) fn windlass(place: &StoredClusterFixture, line: &str) -> Result<Said> {
     let said = place.says("state", &Vec::from_iter(line.split(' ')))?;
     println!("$ windlass {line}\n{said}");
     Ok(said.ended(0))

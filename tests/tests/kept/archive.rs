@@ -26,6 +26,9 @@ const RECORDED_SERVICES: &str = "systemctl daemon-reload
     if [ -e /etc/club ]; then systemctl restart hello@www hello@shop haproxy club; fi
     systemctl start windlass-recover";
 
+/// The window spans a whole archive, so the nodes' and snapshots' copies of a file cost nothing.
+const COMPRESS: &str = "xz --lzma2=preset=6,dict=256MiB";
+
 pub(super) struct Archive {
     pub(super) file: PathBuf,
     /// Starts what a boot would start on a restored machine.
@@ -35,6 +38,15 @@ pub(super) struct Archive {
 
 fn compat() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("compat")
+}
+
+/// Releases up to 0.4.0 used gzip.
+fn file_of(release: &str, name: &str) -> PathBuf {
+    let gzipped = compat().join(release).join(format!("{name}.tar.gz"));
+    match gzipped.exists() {
+        true => gzipped,
+        false => gzipped.with_extension("xz"),
+    }
 }
 
 impl Archive {
@@ -50,7 +62,7 @@ impl Archive {
     /// Made by `recorder`.
     pub(super) fn of(release: &str) -> Self {
         Self {
-            file: compat().join(release).join("state.tar.gz"),
+            file: file_of(release, "state"),
             services: RECORDED_SERVICES,
             lab: LabSpec::default(),
         }
@@ -59,13 +71,21 @@ impl Archive {
     /// Made by `applications`, which also starts the machine's services.
     pub(super) fn of_applications(release: &str) -> Self {
         Self {
-            file: compat().join(release).join("applications.tar.gz"),
+            file: file_of(release, "applications"),
             services: "systemctl daemon-reload",
             lab: LabSpec {
                 base: Base::Stack,
                 disk: Disk::Host,
                 ..LabSpec::only(&["vps1"])
             },
+        }
+    }
+
+    /// Made by `followed`.
+    pub(super) fn of_followed(release: &str) -> Self {
+        Self {
+            file: file_of(release, "followed"),
+            ..Self::of_applications(release)
         }
     }
 
@@ -77,7 +97,7 @@ impl Archive {
         fill: impl FnOnce(&Path) -> Result<()>,
     ) -> Result<Self> {
         let unnamed = Self {
-            file: scratch.join("unnamed.tar.gz"),
+            file: scratch.join("unnamed.tar.xz"),
             ..of("")
         };
         let archive = std::env::var("RELEASE").map_or(unnamed, |release| of(&release));
@@ -92,7 +112,7 @@ impl Archive {
         fs::create_dir_all(archive.file.parent().context("no folder")?)?;
         let mut tar = Command::new("tar");
         run(tar
-            .arg("czf")
+            .args(["c", "--use-compress-program", COMPRESS, "-f"])
             .arg(&archive.file)
             .arg("state")
             .current_dir(scratch))?;
@@ -111,7 +131,7 @@ impl Archive {
     pub(super) fn unpack(&self, to: &Path) -> Result<()> {
         fs::create_dir_all(to)?;
         let mut tar = Command::new("tar");
-        tar.args(["xz", "--no-same-owner", "--strip-components=1", "-f"]);
+        tar.args(["x", "--no-same-owner", "--strip-components=1", "-f"]);
         run(tar.arg(&self.file).arg("-C").arg(to)).map(drop)
     }
 

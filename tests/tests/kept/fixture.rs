@@ -159,6 +159,8 @@ impl StoredClusterFixture {
             .current_dir(self.path("cluster"))
             .env("WINDLASS_IDENTITY", self.path("ssh.key"))
             .env("WINDLASS_AGE_IDENTITY", self.path("age.key"))
+            // Not this user's saved builds, which could stand in for a pinned release.
+            .env("XDG_DATA_HOME", self.path("data"))
             .env("WINDLASS_CA_FILE", self.path("ca.pem"))
             .env("WINDLASS_CONFIG", self.path("worker.yaml"));
         Ok(command)

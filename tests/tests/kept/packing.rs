@@ -15,9 +15,12 @@ const PACK_WORKER: &str = r#"set -e
 cd "$(mktemp -d -p "$1")"
 mkdir -p var/lib srv/git
 cp -a "$1/$2" var/lib/windlass-worker
+# A later program must find a pinned release in its own catalog.
+rm -f var/lib/windlass-worker/components-*.tar
 [ ! -e "$1/state1" ] || cp -a "$1/state1" var/lib/second-worker
 cp -a "$1/certificates" "$1/secrets" .
 git clone --quiet --bare --no-hardlinks --template= --single-branch --branch main "$3" srv/git/cluster.git
+git -C srv/git/cluster.git fetch --quiet "$3" 'refs/heads/windlass-*:refs/heads/windlass-*'
 tar cf "$4" var srv certificates secrets"#;
 
 /// Copies the addresses and keys. Call it before the first roll: `nodes` packs only later changes.

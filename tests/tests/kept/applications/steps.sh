@@ -21,6 +21,10 @@ prepare() {
     tar c -C / etc/debian_version | docker import - 127.0.0.1:5000/empty:1
     docker push 127.0.0.1:5000/empty:1
     mkdir /srv/letters
+    prepare_swarm
+}
+
+prepare_swarm() {
     # A manager does not start once its certificate has expired, by default after 90 days. The root's lasts 20 years.
     docker swarm ca --rotate --quiet --cert-expiry 175000h
 }
@@ -48,23 +52,34 @@ has_entries() {
 built_container() { docker inspect --format "$1" "$(docker ps --quiet --latest --filter status=running --filter label=windlass.stack=built)"; }
 
 # Another build would have another ID.
+runs_built_image() { built_container '{{.Image}}' | diff - /root/built.id; }
+
 runs_recorded_image() {
     curl --silent --fail --max-time 5 http://127.0.0.1:8091/ | grep -x built
-    built_container '{{.Image}}' | diff - /root/built.id
+    runs_built_image
+}
+
+stop_swarm() {
+    built_container '{{.Image}}' >/root/built.id
+    docker save --output /root/built.tar "$(built_container '{{.Config.Image}}')"
+    systemctl stop docker.socket docker
+    openssl x509 -noout -checkend $((19 * 365 * 24 * 3600)) -in /var/lib/docker/swarm/certificates/swarm-node.crt
 }
 
 shut_down() {
-    built_container '{{.Image}}' >/root/built.id
-    docker save --output /root/built.tar "$(built_container '{{.Config.Image}}')"
-    systemctl stop docker.socket docker mariadb windlass-patroni windlass-etcd
+    stop_swarm
+    systemctl stop mariadb windlass-patroni windlass-etcd
     # Debian's programs would add 35 MB to the archive. programs.py packs them again.
     find /srv/backups/postgresql -name programs.tar.gz -exec truncate --size 0 {} +
-    openssl x509 -noout -checkend $((19 * 365 * 24 * 3600)) -in /var/lib/docker/swarm/certificates/swarm-node.crt
+    (cd / && python3 /root/frames.py expand)
     # The store recognises the machine by this file and its time. A new ctime gets it packed.
     chmod u+r /etc/machine-id
 }
 
-prepare_postgresql() { PYTHONPATH=/usr/local/lib/windlass python3 -B /root/programs.py; }
+prepare_postgresql() {
+    [ ! -e /root/frames.json ] || (cd / && python3 /root/frames.py restore)
+    PYTHONPATH=/usr/local/lib/windlass python3 -B /root/programs.py
+}
 
 boot() {
     systemctl restart systemd-journald
@@ -74,6 +89,10 @@ boot() {
     systemctl start windlass-firewall windlass-wireguard
     # Of MariaDB's data only grastate.dat was archived, so the same cluster starts without its tables.
     galera_new_cluster
+    boot_swarm
+}
+
+boot_swarm() {
     systemctl start sockets.target multi-user.target timers.target
     [ ! -e /root/built.tar ] || docker load --input /root/built.tar
 }
