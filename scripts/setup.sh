@@ -21,12 +21,12 @@ cargo_tool() {
     "$cargo" install --locked --debug "cargo-$1${2:+@$2}"
 }
 
-everything="build check lab outside authority broker mariadb postgresql restic secrets delay clock mail page monitoring package scripts python newer-pebble rabbitmq4"
+everything="build check lab outside authority broker mariadb postgresql restic secrets archives delay clock mail page monitoring package scripts python newer-pebble ntfy rabbitmq4"
 wanted=${1:-all}
 case $wanted in
 all) groups=$everything ;;
 test)
-    groups="build check secrets outside ${*:2}"
+    groups="build check secrets archives outside ${*:2}"
     for name in "${@:2}"; do
         [[ " $everything " == *" $name "* ]] || { echo "setup: there is no group $name; there are: $everything" >&2; exit 2; }
     done
@@ -67,6 +67,7 @@ group check "to check configurations as the worker does" \
     bubblewrap haproxy bind9 bind9-utils iptables openssh-server procps
 group secrets "to decrypt the secrets of a repository" age
 group lab "to boot the lab's machines" mmdebstrap systemd-container iproute2 nftables util-linux openssh-client
+group archives "to unpack what earlier releases stored" xz-utils
 group broker "to test against a message broker" rabbitmq-server
 group mariadb "to test backups against Galera" mariadb-server-core mariadb-client galera-4 tzdata percona-toolkit
 group postgresql "to test against PostgreSQL" postgresql pgbackrest restic python3-psycopg2
@@ -85,11 +86,17 @@ group dist "to build and sign the release files" mmdebstrap debian-archive-keyri
 group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose
 
-newer_pebble=
-if [[ " $groups " == *" newer-pebble "* ]] && [ ! -x /usr/local/lib/windlass-tests/pebble ]; then newer_pebble=1; fi
+# newer GROUP PACKAGE SUITE: a program that is missing in Debian 12, or too old.
+newer_programs=()
+newer() {
+    if [[ " $groups " == *" $1 "* ]] && [ ! -x "/usr/local/lib/windlass-tests/$2" ]; then newer_programs+=("$2/$3"); fi
+}
+# Pebble 2.4 supports neither renewal information (RFC 9773) nor profiles.
+newer newer-pebble pebble forky
+newer ntfy ntfy trixie
 rabbitmq4=$(dirname "$0")/../tests/broker/rabbitmq4.sh
 if [[ " $groups " != *" rabbitmq4 "* ]] || [ -d "$("$rabbitmq4" --path)" ]; then rabbitmq4=; fi
-if [ ${#missing[@]} = 0 ] && [ -z "$newer_pebble$rabbitmq4" ]; then exit 0; fi
+if [ ${#missing[@]} = 0 ] && [ ${#newer_programs[@]} = 0 ] && [ -z "$rabbitmq4" ]; then exit 0; fi
 
 as_root=()
 if [ "$(id -u)" != 0 ]; then
@@ -133,5 +140,7 @@ install_missing() {
 
 if [ ${#missing[@]} -gt 0 ]; then install_missing; fi
 # After apt-get update, so that it finds the machine's own mirror.
-if [ -n "$newer_pebble" ]; then "${as_root[@]}" "$(dirname "$0")/newer-pebble.sh"; fi
+for program in "${newer_programs[@]}"; do
+    "${as_root[@]}" "$(dirname "$0")/newer-program.sh" "${program%/*}" "${program#*/}"
+done
 if [ -n "$rabbitmq4" ]; then "${as_root[@]}" "$rabbitmq4"; fi

@@ -182,7 +182,7 @@ fn only_what_was_asked_for_is_installed() -> anyhow::Result<()> {
             "{unwanted}: {demo}"
         );
     }
-    assert!(!new.calls().contains("newer-pebble"), "{}", new.calls());
+    assert!(!new.calls().contains("newer-program"), "{}", new.calls());
 
     let amqp = installed("QUEUE=amqp scripts/setup.sh demo")?;
     assert!(amqp.contains(" rabbitmq-server "), "{amqp}");

@@ -3,6 +3,7 @@
 mod committed;
 mod email;
 mod fixture;
+mod ntfy;
 mod receiver;
 mod targets;
 mod worker;
