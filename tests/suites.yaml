@@ -7,7 +7,7 @@
 #   needs          groups of scripts/setup.sh.
 #   image          the lab's base image, or `vm` for the virtual machine's. Its ignored tests boot machines, or need root otherwise.
 #   variable       it is skipped unless this environment variable is set.
-#   debian_13      it also runs on Debian 13, as the suite NAME-13.
+#   debian_12      `also`: it runs again on Debian 12, as the suite NAME-12. `only`: its machines have Debian 12 instead of 13.
 #   always_in_ci   CI runs it for every change.
 #   on_demand      it is never due, and CI leaves it out. It runs by name, and in `make test-all`.
 
@@ -24,7 +24,7 @@ release:
     # `make demo`: checked first, rolled back on failure, guarded against lockouts, and a component of the owner's.
     - suite: demo
     # The README's commands on an empty Debian 13, then an application and a second machine.
-    - { suite: quick-start-13, components: [wireguard] }
+    - { suite: quick-start, components: [wireguard] }
     # Sites, zones and databases on six machines, through the loss of a VPS and a restore.
     - suite: whole-stack
       components: [
@@ -232,7 +232,7 @@ suites:
 
   - name: daemon
     image: core
-    needs: [broker, mail, monitoring]
+    needs: [broker, mail, monitoring, ntfy]
     tests:
       - "windlass-tests::e2e forge::"
       - "windlass-tests::e2e lab::"
@@ -493,6 +493,7 @@ suites:
 
   - name: upgrades
     image: stack
+    debian_12: only
     tests:
       - "windlass-tests::e2e upgrades::packages::"
     inputs:
@@ -502,6 +503,7 @@ suites:
 
   - name: upgrades-load
     image: stack
+    debian_12: only
     on_demand: true
     needs: [authority]
     tests:
@@ -512,6 +514,7 @@ suites:
 
   - name: upgrades-release
     image: members
+    debian_12: only
     on_demand: true
     tests:
       - "windlass-tests::e2e upgrades::release::"
@@ -521,6 +524,7 @@ suites:
 
   - name: upgrades-postgresql
     image: stack
+    debian_12: only
     on_demand: true
     tests:
       - "windlass-tests::e2e upgrades::postgresql::"
@@ -531,6 +535,7 @@ suites:
 
   - name: real-kernel
     image: vm
+    debian_12: only
     on_demand: true
     tests:
       - "windlass-tests::e2e real_kernel::"
@@ -542,6 +547,7 @@ suites:
 
   - name: real-kernel-gre
     image: vm
+    debian_12: only
     on_demand: true
     tests:
       - "windlass-tests::e2e real_kernel_gre::"
@@ -579,6 +585,7 @@ suites:
 
   - name: stored-state
     image: stack
+    debian_12: only
     needs: [broker]
     tests:
       - "windlass-tests::e2e kept::"
@@ -597,9 +604,11 @@ suites:
 
   - name: recorder
     image: stack
+    debian_12: only
     needs: [authority, broker]
     tests:
       - "windlass-tests::e2e kept::applications::the_applications_of_a_release_are_recorded"
+      - "windlass-tests::e2e kept::followed::a_followed_application_of_a_release_is_recorded"
       - "windlass-tests::e2e kept::recorder::"
     inputs:
       - docs/clustered-components.md
@@ -869,7 +878,7 @@ suites:
 
   - name: galera
     image: members
-    debian_13: true
+    debian_12: also
     tests:
       - "windlass-tests::e2e members::galera::"
     inputs:
@@ -1150,6 +1159,7 @@ suites:
 
   - name: swarm
     image: stack
+    debian_12: also
     tests:
       - "windlass-tests::e2e members::swarm::"
     inputs:
@@ -1163,6 +1173,7 @@ suites:
 
   - name: gluster
     image: stack
+    debian_12: also
     tests:
       - "windlass-tests::e2e members::gluster::"
     inputs:
@@ -1207,6 +1218,7 @@ suites:
 
   - name: etcd-rabbitmq
     image: stack
+    debian_12: also
     on_demand: true
     tests:
       - "windlass-tests::e2e members::etcd::"
@@ -1220,6 +1232,7 @@ suites:
 
   - name: postgresql-lifecycle
     image: stack
+    debian_12: also
     tests:
       - "windlass-tests::e2e members::postgresql::lifecycle"
     inputs:
@@ -1295,7 +1308,7 @@ suites:
 
   - name: quick-start
     image: bare
-    debian_13: true
+    debian_12: also
     needs: [authority, delay, package]
     tests:
       - "windlass-tests::e2e onboarding::quick_start::"

@@ -35,15 +35,15 @@ suites:
   - { name: smoke, default: true, image: core, tests: [small lab_smoke], inputs: [] }
   - { name: recorded, default: true, variable: ANSWERS, tests: [small recorded], inputs: [] }
   - { name: long, needs: [broker], tests: [small quick_but], inputs: [worker/long] }
-  - { name: database, image: members, debian_13: true, tests: [small lab_], inputs: [worker/database/] }
+  - { name: database, image: members, debian_12: also, tests: [small lab_], inputs: [worker/database/] }
 ";
 
 const RELEASE: &str = "release:
   minutes: 2
-  suites: [{ suite: test }, { suite: database-13, components: [db] }]
+  suites: [{ suite: test }, { suite: database-12, components: [db] }]
 ";
 
-const OUTDATED: &str = "long old 1\ndatabase old 1\ndatabase-13 old 1\n";
+const OUTDATED: &str = "long old 1\ndatabase old 1\ndatabase-12 old 1\n";
 
 const LOG_CALL: &str =
     r#"echo "${0##*/} $*${WINDLASS_LAB_DEBIAN:+ on $WINDLASS_LAB_DEBIAN}" >>calls.log"#;
@@ -147,7 +147,7 @@ fn the_default_run_names_what_it_skipped_and_what_it_left_out() -> Result<()> {
         .ended(0)
         .names(&[
             "SKIP small recorded (ANSWERS is not set)",
-            "Not run, and due (make test-due): long, database, database-13",
+            "Not run, and due (make test-due): long, database, database-12",
         ]);
     assert_eq!(
         project.read("calls.log"),
@@ -180,9 +180,9 @@ fn the_default_run_fails_until_every_suite_has_passed_or_failed() -> Result<()> 
     let project = Project::new()?;
     project.write("tests/suites.lock", "database old 1\n")?;
     let refused = project.runs("suites test", &[])?.ended(2);
-    refused.names(&["make test SUITE=\"long database-13\""]);
-    let advised = "touch long.log; suites test --suite long --suite database-13";
-    project.runs(advised, &["database13", "long"])?.ended(1);
+    refused.names(&["make test SUITE=\"long database-12\""]);
+    let advised = "touch long.log; suites test --suite long --suite database-12";
+    project.runs(advised, &["database12", "long"])?.ended(1);
     project.runs("suites test", &["quick", "smoke"])?.ended(0);
     Ok(())
 }
@@ -204,26 +204,26 @@ fn without_nextest_the_same_tests_run() -> Result<()> {
 fn a_suite_is_due_until_it_passes_on_its_current_inputs() -> Result<()> {
     let project = Project::new()?;
     project
-        .runs("suites due", &["database", "database13", "long"])?
+        .runs("suites due", &["database", "database12", "long"])?
         .ended(0);
     let calls = project.read("calls.log");
     assert!(
-        calls.contains("build.sh core on 13")
-            && calls.contains("build.sh members on 13")
+        calls.contains("build.sh core on 12")
+            && calls.contains("build.sh members on 12")
             && calls.contains("setup.sh test broker\n"),
         "{calls}"
     );
     project
         .runs("suites due", &[])?
         .ended(0)
-        .names(&["Not run: test, long, database, database-13"]);
+        .names(&["Not run: test, long, database, database-12"]);
 
     project.write("worker/database/new.tera", "")?;
     project
         .runs("suites test database", &["database"])?
         .ended(0);
     project
-        .runs("suites ci 600", &["database", "database13"])?
+        .runs("suites ci 600", &["database", "database12"])?
         .ended(0)
         .names(&["Not run: long\n"]);
     project.runs("suites ci 600", &[])?.ended(0);
@@ -241,7 +241,7 @@ fn a_suite_is_due_until_it_passes_on_its_current_inputs() -> Result<()> {
 fn ci_reports_a_due_suite_that_does_not_fit() -> Result<()> {
     let project = Project::new()?;
     project.write("tests/suites.lock", "long old 3000\n")?;
-    let said = project.runs("suites ci 1800", &["database", "database13"])?;
+    let said = project.runs("suites ci 1800", &["database", "database12"])?;
     said.ended(0)
         .names(&["Not run, and due (make test-due): long\n"]);
     Ok(())
@@ -252,7 +252,7 @@ fn ci_starts_a_suite_that_never_ran_and_records_its_failure() -> Result<()> {
     let project = Project::new()?;
     project.write(
         "tests/suites.lock",
-        "database old 3000\ndatabase-13 old 3000\n",
+        "database old 3000\ndatabase-12 old 3000\n",
     )?;
     project.write("long.log", "")?;
     project.runs("suites ci 300", &["long"])?.ended(1);
@@ -274,7 +274,7 @@ fn ci_runs_the_main_job_even_without_time_or_a_change() -> Result<()> {
 #[test]
 fn a_full_run_resumes_until_the_product_changes() -> Result<()> {
     let project = Project::new()?;
-    let all = ["database", "database13", "long", "quick", "smoke"];
+    let all = ["database", "database12", "long", "quick", "smoke"];
     project.write("long.log", "")?;
     project.runs("suites all", &all)?.ended(1);
     project.write("docs/page.md", "")?;
@@ -287,7 +287,7 @@ fn a_full_run_resumes_until_the_product_changes() -> Result<()> {
         .runs("suites all --part 1/2", &["database", "quick", "smoke"])?
         .ended(0);
     project
-        .runs("rm long.log; suites all", &["database13", "long"])?
+        .runs("rm long.log; suites all", &["database12", "long"])?
         .ended(0);
     // A pass without the recordings does not stand for one with them.
     project
@@ -301,11 +301,11 @@ fn a_release_resumes_and_is_proven_again_after_any_change_to_the_product() -> Re
     let project = Project::new()?;
     project.write("tests/suites.yaml", &format!("{SUITES}{RELEASE}"))?;
     project.write("repo-template/components/db/component.yaml", "1")?;
-    let all = ["database13", "quick", "smoke"];
+    let all = ["database12", "quick", "smoke"];
     project.write("database.log", "")?;
     project.runs("suites release", &all)?.ended(1);
     project
-        .runs("rm database.log; suites release", &["database13"])?
+        .runs("rm database.log; suites release", &["database12"])?
         .ended(0);
     project.write("worker/database/README.md", "an input")?;
     project.runs("suites release", &all)?.ended(0);
@@ -339,15 +339,15 @@ fn a_release_must_show_every_component_within_its_time() -> Result<()> {
     let refused = project.runs("suites test", &[])?.ended(2);
     refused.names(&["the suite test of `release` has no recorded time"]);
     project
-        .runs("suites release", &["database13", "quick", "smoke"])?
+        .runs("suites release", &["database12", "quick", "smoke"])?
         .ended(0);
-    let slower = "sed -i '/^database-13/ s/[0-9]*$/121/' tests/suites.lock";
+    let slower = "sed -i '/^database-12/ s/[0-9]*$/121/' tests/suites.lock";
     for command in ["test", "release"] {
         let refused = project.runs(&format!("{slower}; suites {command}"), &[])?;
         refused.ended(2).names(&["minutes, and may take 2"]);
     }
     project
-        .runs("suites test --suite database-13", &["database13"])?
+        .runs("suites test --suite database-12", &["database12"])?
         .ended(0);
     project.runs("suites release", &[])?.ended(0);
     Ok(())
@@ -438,7 +438,7 @@ fn a_suite_of_the_whole_product_is_outdated_by_any_change_to_it() -> Result<()> 
     let project = Project::new()?;
     let suites = SUITES.replace("needs: [broker]", "whole_product: true");
     project.write("tests/suites.yaml", &suites)?;
-    project.runs("suites due", &["database", "database13", "long"])?;
+    project.runs("suites due", &["database", "database12", "long"])?;
     project.write("repo-template/README.md", "")?;
     project.runs("suites due", &[])?;
     project.write("packaging/other.sh", "")?;
@@ -486,10 +486,31 @@ fn a_mistyped_suite_or_filter_is_an_error() -> Result<()> {
 }
 
 #[test]
+fn a_suite_of_debian_12_alone_runs_there_also_through_a_filter() -> Result<()> {
+    let project = Project::new()?;
+    let suites = SUITES.replace("debian_12: also", "debian_12: only");
+    project.write("tests/suites.yaml", &suites)?;
+    project
+        .runs("suites due", &["database12", "long"])?
+        .ended(0);
+    project
+        .runs("suites test lab_", &["database12", "smoke"])?
+        .ended(0);
+
+    // That pass does not count for Debian 13.
+    project.write(
+        "tests/suites.yaml",
+        &SUITES.replace(" debian_12: also,", ""),
+    )?;
+    project.runs("suites due", &["database"])?.ended(0);
+    Ok(())
+}
+
+#[test]
 fn a_suite_on_demand_runs_by_name_and_with_all_but_never_in_ci() -> Result<()> {
     let project = Project::new()?;
     let suites = SUITES.replace(
-        "image: members, debian_13: true",
+        "image: members, debian_12: also",
         "image: vm, on_demand: true",
     );
     project.write("tests/suites.yaml", &suites)?;

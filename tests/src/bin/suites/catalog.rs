@@ -39,8 +39,7 @@ pub struct Suite {
     pub needs: Vec<String>,
     pub image: Option<String>,
     pub variable: Option<String>,
-    #[serde(default)]
-    debian_13: bool,
+    debian_12: Option<Debian12>,
     #[serde(default)]
     on_demand: bool,
     #[serde(default)]
@@ -51,13 +50,21 @@ pub struct Suite {
     members: Vec<Test>,
 }
 
+/// Whether a suite runs on Debian 12 as well as on the lab's default, or instead.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Debian12 {
+    Also,
+    Only,
+}
+
 /// What one call of the test runner runs.
 #[derive(Clone)]
 pub struct Job<'a> {
     pub name: String,
     pub tests: Vec<(&'a Suite, &'a Test)>,
     pub kind: Kind,
-    /// It runs a suite again, on Debian 13.
+    /// It runs a suite again, on Debian 12.
     pub is_repeat: bool,
 }
 
@@ -158,7 +165,7 @@ impl Catalog {
         stale.chain(uncovered).collect()
     }
 
-    /// The job of `make test` first, the repetitions on Debian 13 last.
+    /// The job of `make test` first, the repetitions on Debian 12 last.
     pub fn jobs(&self) -> Vec<Job<'_>> {
         let (default, named): (Vec<_>, Vec<_>) =
             self.suites.iter().partition(|suite| suite.default);
@@ -171,10 +178,10 @@ impl Catalog {
         jobs.extend(
             self.suites
                 .iter()
-                .filter(|suite| suite.debian_13)
+                .filter(|suite| suite.debian_12 == Some(Debian12::Also))
                 .map(|suite| Job {
                     is_repeat: true,
-                    ..Job::of(format!("{}-13", suite.name), &[suite], Kind::Suite)
+                    ..Job::of(format!("{}-12", suite.name), &[suite], Kind::Suite)
                 }),
         );
         jobs
@@ -228,6 +235,10 @@ impl<'a> Job<'a> {
         })
     }
 
+    pub fn is_on_debian_12(&self, suite: &Suite) -> bool {
+        self.is_repeat || suite.debian_12 == Some(Debian12::Only)
+    }
+
     /// CI and `make test-due` leave it out.
     pub fn is_on_demand(&self) -> bool {
         self.tests.iter().any(|(suite, _)| suite.on_demand)
@@ -258,8 +269,14 @@ impl<'a> Job<'a> {
         };
         // A pass without some data does not stand for one with it.
         let lacks_data = self.tests.iter().any(|(suite, _)| suite.lacks_data());
+        // Nor does a pass on one Debian release stand for the other.
+        let boots_13 = |suite: &Suite| suite.image.is_some() && !self.is_on_debian_12(suite);
+        let debian = match self.tests.iter().any(|(suite, _)| boots_13(suite)) {
+            true => " 13",
+            false => "",
+        };
         Digests {
-            inputs: sources.digest(is_input, &format!("{tests:?} {lacks_data}")),
+            inputs: sources.digest(is_input, &format!("{tests:?} {lacks_data}{debian}")),
             product: sources.digest(is_product, ""),
         }
     }

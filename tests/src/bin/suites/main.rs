@@ -162,8 +162,8 @@ fn run_chosen(
     if filter.is_empty() {
         named.iter().try_for_each(|job| runner.run_and_record(job))
     } else if named.is_empty() {
-        let on_debian_12 = jobs.iter().filter(|job| !job.is_repeat);
-        runner.run(&Job::filtered(on_debian_12, filter)?)
+        let once_each = jobs.iter().filter(|job| !job.is_repeat);
+        runner.run(&Job::filtered(once_each, filter)?)
     } else {
         runner.run(&Job::filtered(named, filter)?)
     }

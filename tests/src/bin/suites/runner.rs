@@ -247,12 +247,33 @@ impl Suite {
     }
 }
 
-/// Installs what these tests need, which does not count as their time, and runs them.
+/// A filter can select tests of both Debian releases, which run one after the other.
 fn execute(job: &Job<'_>, tests: &[(&Suite, &Test)]) -> Result<Outcome> {
+    let (on_12, on_default): (Vec<_>, Vec<_>) =
+        (tests.iter().copied()).partition(|(suite, _)| job.is_on_debian_12(suite));
+    let (mut total, mut has_failed) = (Duration::ZERO, false);
+    for (debian, tests) in [(None, on_default), (Some("12"), on_12)] {
+        if tests.is_empty() {
+            continue;
+        }
+        match execute_on(debian, job, &tests)? {
+            Outcome::Passed(took) => total += took,
+            Outcome::Failed(took) => (total, has_failed) = (total + took, true),
+            other => return Ok(other),
+        }
+    }
+    Ok(match has_failed {
+        true => Outcome::Failed(total),
+        false => Outcome::Passed(total),
+    })
+}
+
+/// Installs what these tests need, which does not count as their time, and runs them.
+fn execute_on(debian: Option<&str>, job: &Job<'_>, tests: &[(&Suite, &Test)]) -> Result<Outcome> {
     let succeeds = |program: &str, arguments: &[&str], stdout: Stdio| -> Result<bool> {
         let mut command = Command::new(program);
         command.args(arguments).stdout(stdout);
-        command.envs(job.is_repeat.then_some((DEBIAN, "13")));
+        command.envs(debian.map(|release| (DEBIAN, release)));
         command.envs((job.kind == Kind::Suite).then_some(("WINDLASS_WHOLE_SERIES", "1")));
         Ok(command
             .status()
