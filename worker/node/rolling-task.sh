@@ -1,5 +1,6 @@
 # shellcheck shell=sh
 # A node's side of a rolling task: VERB RUN HOLDER [ARGUMENTS], sent through the agent's `run`. Every verb may be repeated.
+# The worker puts agent/01-timeouts.sh before it.
 # Exit status 75 is a refusal. Otherwise the output is the node's record, as lines of "key value", or "none".
 #
 # All state is on the nodes, so any worker can resume a run, also after its own machine has rebooted. Each node stores the
@@ -32,13 +33,13 @@ fail() { [ -s run/failure ] || put failure "$1"; }
 # The unit's script: FOLDER-OF-STEPS NEXT-PHASE. It needs no connection, so sshd and the network may restart.
 # shellcheck disable=SC2016
 steps='
-next=$2
+next=$2 supervisor=$(cat supervisor.pl)
 for step in "$PWD/$1"/*.sh; do
 	[ -f "$step" ] || continue
 	read -r kind limit label <"${step%.sh}.about"
 	printf "== %s\n" "$label" >>log
 	before=$(wc -c <log)
-	(cd / && exec timeout -k 5 "$limit" sh -eu "$step") >>log 2>&1
+	(cd / && exec timeout -k 10 "$limit" perl -e "$supervisor" 5 sh -eu "$step") >>log 2>&1
 	status=$?
 	line=$(tail -c "+$((before + 1))" log | tr -d "\r" | grep -a . | tail -n 1)
 	[ "$kind" != task ] || printf "%s\n" "$line" >result
@@ -58,6 +59,7 @@ echo "$next" >phase.new && sync -f . && mv -f phase.new phase && sync . || exit
 
 launch() { # launch PHASE NEXT-PHASE
 	printf %s "$steps" >run/steps.sh
+	printf %s "${supervisor:?}" >run/supervisor.pl
 	put boot "$(cat /proc/sys/kernel/random/boot_id)"
 	put phase "$1"
 	systemd-run --quiet --collect --unit="$unit" --working-directory="$PWD/run" --property=UMask=0077 \

@@ -84,7 +84,7 @@
 # Starting programs is most of what a call costs, so the shell's own tests come first wherever there may be nothing to do.
 # But `read` takes one byte at a time, so long texts are left to programs.
 #
-# Needs: sh, coreutils, findutils, grep, sed, awk, tar, gzip, util-linux, systemd; apt and dpkg for packages;
+# Needs: sh, coreutils, findutils, grep, sed, awk, tar, gzip, util-linux, perl-base, systemd; apt and dpkg for packages;
 # curl and unzip for files with a URL.
 
 # shellcheck disable=SC2015,SC2016,SC2094 # every `a && b || c` here means just that

@@ -25,7 +25,7 @@ steps() { # steps KIND: runs the turn's commands of this kind in order; says in 
 		script=$at/script/$kind-$number
 		# `timeout` holds the lock as long as the step runs, even if this shell is killed; the step does not.
 		WINDLASS_CHANGED=$at/changed WINDLASS_PROGRESS=$progress_file WINDLASS_WAIT=$scratch/wait-$kind-$number \
-			timeout -k 5 "$limit" sh -c 'exec 9>&-; exec sh -eu "$1"' step "$script" \
+			limited 5 "$limit" sh -c 'exec 9>&-; exec sh -eu "$1"' step "$script" \
 			</dev/null >>"$at/log" 2>&1
 		code=$?
 		if [ "$code $kind" = '75 forward' ] &&

@@ -110,7 +110,7 @@ dpkg_is_settled() { # dpkg's journal is empty, and no package is half way
 finish_installation() { # one of ours that was interrupted. If this fails, apt says why when a package is missing
 	say "finishing an interrupted installation"
 	hold_services || end failed "cannot write $policy"
-	timeout -k 10 900 dpkg --force-confdef --force-confold --configure -a </dev/null 9>&- >"$scratch/apt" 2>&1
+	limited 10 900 dpkg --force-confdef --force-confold --configure -a </dev/null 9>&- >"$scratch/apt" 2>&1
 	# What was not unpacked yet, or only half.
 	dpkg_is_settled || apt_install '' --fix-broken --no-remove
 	restore_policy
@@ -134,7 +134,7 @@ apt_update() { # apt_update [OPTION…]: one broken source fails it, while the o
 apt_get() { # apt_get SECONDS ARGUMENT…
 	apt_limit=$1
 	shift
-	until timeout -k 10 "$apt_limit" apt-get -q "$@" </dev/null 9>&- >"$scratch/apt" 2>&1; do
+	until limited 10 "$apt_limit" apt-get -q "$@" </dev/null 9>&- >"$scratch/apt" 2>&1; do
 		apt_lock=$(grep '^E: Could not get lock' "$scratch/apt") || return 1
 		[ -n "${apt_deadline:-}" ] || { say "waiting for apt: $apt_lock"; progress line "waits for another apt to finish"; }
 		[ "$(date +%s)" -lt "${apt_deadline:=$(($(date +%s) + 900))}" ] || return 1

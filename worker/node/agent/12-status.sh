@@ -59,7 +59,7 @@ verb_claim() { # under the lock: nothing happens between what was noted before a
 	verb_status
 }
 
-probe() { timeout -k 2 "$1" sh -eu "$scratch/script" </dev/null 2>&1; }
+probe() { limited 2 "$1" sh -eu "$scratch/script" </dev/null 2>&1; }
 
 verb_run() { # verb_run SECONDS
 	# A file, because a probe may read its own text.

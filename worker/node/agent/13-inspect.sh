@@ -49,7 +49,7 @@ verb_asked() { # verb_asked DIR
 }
 
 run_question() { # run_question DIR
-	timeout -k 2 "$limit" env -i PATH="$PATH" HOME=/root LC_ALL=C.UTF-8 WINDLASS_NEW="$1/new" \
+	limited 2 "$limit" env -i PATH="$PATH" HOME=/root LC_ALL=C.UTF-8 WINDLASS_NEW="$1/new" \
 		sh -eu "$1/script/$number" <"$1/script/$number.in" 2>"$scratch/err"
 	code=$?
 	[ "$code" = 0 ] || tail -n 3 "$scratch/err"

@@ -36,7 +36,7 @@ undo() { # files, kernel settings, steps and units; says in $failed what failed 
 		fail 'putting the files back'
 	fi
 	# Only on a worker's own node, and not after a reboot: unloads packet filter rules that still lock the owner out.
-	[ ! -f /run/windlass-access.sh ] || timeout 120 sh /run/windlass-access.sh reopen "${at##*/}" >/dev/null </dev/null
+	[ ! -f /run/windlass-access.sh ] || limited 2 120 sh /run/windlass-access.sh reopen "${at##*/}" >/dev/null </dev/null
 	[ -z "$failed" ]
 }
 

@@ -36,7 +36,7 @@ alone() { # `state` may open the data, so it runs neither twice at once nor besi
 }
 
 ask() { # ask SCRIPT: sets said, or fails
-	timeout -k 2 30 sh -eu "$1" </dev/null >"$scratch/said" 2>"$scratch/err" 7>&- 8>&- 9>&-
+	limited 2 30 sh -eu "$1" </dev/null >"$scratch/said" 2>"$scratch/err" 7>&- 8>&- 9>&-
 	code=$?
 	# Most answers are one short line.
 	{ IFS= read -r said && ! IFS= read -r more && [ -z "$more" ] && [ ${#said} -lt 4096 ]; } <"$scratch/said" ||
@@ -152,9 +152,17 @@ is_in() {
 	[ -f "$in/state" ] && ask "$in/state" && [ "${said%% *}" = in ]
 }
 
+step_starter='
+exec 7>&- 8>&- 9>&-
+echo $PPID >"$3"
+while IFS= read -r own; do export "$own"; done <"$1/variables"
+exec sh -eu "$1/script/$2"'
+
 job_steps() {
 	trim_progress
 	printed=$at/log
+	# It names the running command's supervisor. A worker that interrupts the command writes "interrupted" there.
+	step_file=/run/windlass-$name.step
 	# An invitation may be a secret, and stays off the disk.
 	[ "$(of_job kind)" != invite ] || printed=$scratch/printed
 	of_job step >"$scratch/steps"
@@ -164,10 +172,15 @@ job_steps() {
 		progress action "$name: $label"
 		mark_log
 		script=$in/script/$number
-		WINDLASS_CHANGED=$scratch/changed WINDLASS_PROGRESS=$progress_file timeout -k 5 "$limit" \
-			sh -c 'exec 7>&- 8>&- 9>&-; while IFS= read -r own; do export "$own"; done <"$1/variables"; exec sh -eu "$1/script/$2"' \
-			step "$in" "$number" <"$in/input" >>"$printed" 2>>"$at/log"
+		WINDLASS_CHANGED=$scratch/changed WINDLASS_PROGRESS=$progress_file limited 5 "$limit" \
+			sh -c "$step_starter" step "$in" "$number" "$step_file" <"$in/input" >>"$printed" 2>>"$at/log"
 		code=$?
+		get "$step_file"
+		true >"$step_file"
+		[ "$code" = 0 ] || [ "$got" != interrupted ] || {
+			fail "$label: interrupted for a newer commit, because it made no progress"
+			return 1
+		}
 		case $code in
 		0) continue ;;
 		75)

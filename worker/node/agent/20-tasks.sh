@@ -25,7 +25,7 @@ verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; w
 
 # Values are read from files, so no shell parses them. The dot keeps newlines at their ends.
 task_starter='
-_in=$1
+_in=$1 _supervisor=$2
 # The folder is gone if the task was stopped before its start.
 echo $$ 2>/dev/null >"$_in/pid" || exit
 _limit=$(cat "$_in/limit")
@@ -36,13 +36,15 @@ for _file in "$_in"/argument/* "$_in"/word/*; do
 	case $_file in */word/*) set -- "$@" "${_value%.}" ;; *) export "${_file##*/}=${_value%.}" ;; esac
 done
 set -- sh -eu "$_in/script" "$@"
+# A task without a limit may leave its process group, to finish what must not be interrupted.
+[ "$_limit" = 0 ] && _kill=5 || { _kill=10 && set -- perl -e "$_supervisor" 4 "$@"; }
 # Also without a limit: `timeout` makes the process group that task-end stops.
-[ -e "$_in/terminal" ] || exec timeout -k 5 "$_limit" "$@"
-[ "$_limit" = 0 ] || exec timeout --foreground "$_limit" "$@"
+[ -e "$_in/terminal" ] || exec timeout -k "$_kill" "$_limit" "$@"
+[ "$_limit" = 0 ] || exec timeout --foreground -k "$_kill" "$_limit" "$@"
 exec "$@"'
 
 start_task() { # only the task gets standard error: this shell would add "Terminated" when it is stopped
-	(exec sh -c "$task_starter" task "$in" 2>&4 3>&- 4>&- 8>&-)
+	(exec sh -c "$task_starter" task "$in" "$supervisor" 2>&4 3>&- 4>&- 8>&-)
 	set -- $?
 	echo "$1" >"$in/exit"
 	[ "$1" != 137 ] || echo 'windlass: the task was killed' >&4

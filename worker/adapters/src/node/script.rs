@@ -7,6 +7,7 @@ use windlass_model::ids::Digest;
 pub(super) const TEXT: &str = concat!(
     include_str!("../../node/agent/00-header.sh"),
     include_str!("../../node/agent/01-answers.sh"),
+    include_str!("../../node/agent/01-timeouts.sh"),
     include_str!("../../node/agent/02-secrets.sh"),
     include_str!("../../node/agent/03-guard.sh"),
     include_str!("../../node/agent/04-drift.sh"),
@@ -58,6 +59,27 @@ mod tests {
             .output()
             .unwrap();
         assert!(parts.stdout == TEXT.as_bytes());
+    }
+
+    #[test]
+    fn a_timeout_ends_an_orphan_in_another_session() {
+        let orphan =
+            r#"(setsid sh -c 'trap "" TERM; echo $$; exec sleep 60 >&- 2>&-' &); sleep 60"#;
+        let timeouts = include_str!("../../node/agent/01-timeouts.sh");
+        let output = Command::new("sh")
+            .args([
+                "-c",
+                &format!(r#"{timeouts} limited 1 3 sh -c "$0""#),
+                orphan,
+            ])
+            .output()
+            .unwrap();
+        assert_eq!(output.status.code(), Some(124));
+        let pid: u32 = String::from_utf8_lossy(&output.stdout)
+            .trim()
+            .parse()
+            .unwrap();
+        assert!(!std::fs::exists(format!("/proc/{pid}")).unwrap());
     }
 
     #[test]

@@ -10,7 +10,10 @@ use windlass_render::render::shell_quote;
 
 use super::outcome::RollingError;
 
-const SCRIPT: &str = include_str!("../../../node/rolling-task.sh");
+const SCRIPT: &str = concat!(
+    include_str!("../../../node/agent/01-timeouts.sh"),
+    include_str!("../../../node/rolling-task.sh"),
+);
 const CALL_SECONDS: u32 = 60;
 const NO_RECORD: &str = "none";
 const REFUSED: i32 = 75;
