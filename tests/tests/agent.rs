@@ -16,5 +16,6 @@ mod serials;
 mod standing;
 mod starter;
 mod takeover;
+mod timeouts;
 mod turn;
 mod units;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use windlass_adapters::node::{Nodes, SshLogin, SshTarget};
 use windlass_adapters::ports::{Fence, NodeError, NodeReader, NodeWriter};
+use windlass_engine::members::{Job, JobKind};
 use windlass_engine::observed::{AttemptPhase, NodeState};
 use windlass_engine::plan::{ChangeKind, FileChange, Turn};
 use windlass_model::ids::{Digest, NodeName, NodePath};
@@ -170,6 +171,23 @@ pub fn command(run: &str) -> Command {
         label: format!("step `{}`", run.chars().take(40).collect::<String>()),
         run: run.to_owned(),
         timeout: 20,
+    }
+}
+
+pub fn job(held: &Release, steps: &[&str]) -> Job {
+    Job {
+        node: held.meta.node.clone(),
+        component: "demo".parse().unwrap(),
+        kind: JobKind::Start,
+        release: held.meta.digest,
+        note: None,
+        expects: None,
+        variables: Vec::new(),
+        commands: steps.iter().copied().map(command).collect(),
+        units: Vec::new(),
+        stops: false,
+        after: None,
+        clears: Vec::new(),
     }
 }
 

@@ -12,7 +12,7 @@ use windlass_model::secrets::SecretText;
 use windlass_tests::cluster::{Cluster, NOTE};
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
-use super::bench::{Bench, OLD, check, command, fence, release, turn};
+use super::bench::{Bench, OLD, check, command, fence, job, release, turn};
 
 const PASSWORDS: [&str; 3] = ["Tr0ub4dor", "horse", r"a.*[b\1&$(c)/"];
 /// Prints the file whole, and then each password alone.
@@ -38,23 +38,6 @@ fn with_passwords(passwords: &[&str]) -> Release {
 
 async fn run(bench: &Bench, script: &str) -> String {
     bench.nodes.run(&bench.name, script, 20).await.unwrap().1
-}
-
-fn job(held: &Release, steps: &[&str]) -> Job {
-    Job {
-        node: held.meta.node.clone(),
-        component: "demo".parse().unwrap(),
-        kind: JobKind::Start,
-        release: held.meta.digest,
-        note: None,
-        expects: None,
-        variables: Vec::new(),
-        commands: steps.iter().copied().map(command).collect(),
-        units: Vec::new(),
-        stops: false,
-        after: None,
-        clears: Vec::new(),
-    }
 }
 
 fn log_of<T: std::fmt::Debug>(answer: Result<T, NodeError>) -> String {

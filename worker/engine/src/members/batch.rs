@@ -72,7 +72,7 @@ impl ComponentLook<'_> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::collections::BTreeMap;
 
     use super::JobKind::{Apply, Bootstrap, Forget, Join, Remove};
@@ -85,8 +85,23 @@ mod tests {
         admitted_if("out id=x position=1", true, steps)
     }
 
-    /// `index` comes after `proxy`, and that after `db`. All but `serial` set `members.parallel`.
     fn admitted_if(said: &str, parallel_bootstrap: bool, steps: &[(&str, JobKind)]) -> String {
+        let names = Vec::from_iter(steps.iter().map(|step| step.0));
+        with_looks(said, parallel_bootstrap, &names, |looks| {
+            let mut batch = StepBatch::default();
+            let offered = steps.iter().zip(looks);
+            let admitted = offered.filter(|((_, kind), look)| batch.admit(look, kind));
+            Vec::from_iter(admitted.map(|((name, _), _)| *name)).join(" ")
+        })
+    }
+
+    /// `index` comes after `proxy`, and that after `db`. All but `serial` set `members.parallel`.
+    pub(in crate::members) fn with_looks(
+        said: &str,
+        parallel_bootstrap: bool,
+        names: &[&str],
+        decide: impl FnOnce(&[ComponentLook<'_>]) -> String,
+    ) -> String {
         let (mut proxy, mut index) = (member("proxy"), member("index"));
         proxy.needs = vec!["db".parse().unwrap()];
         index.needs = vec![proxy.name.clone()];
@@ -100,7 +115,7 @@ mod tests {
         components.push(member("serial"));
         let release = fixtures::release("a", "c", &[], components, vec![]);
         let mut state = fixtures::state(Some(&release));
-        for (name, _) in steps {
+        for name in names {
             let component = state.components.entry(name.parse().unwrap()).or_default();
             component.reply = Some(StateReply {
                 said: Ok(said.to_owned()),
@@ -119,13 +134,9 @@ mod tests {
             cluster: vec![fixtures::cluster()],
             ..Machines::default()
         };
-        let mut batch = StepBatch::default();
-        let admitted = steps.iter().filter(|(name, kind)| {
-            let name = name.parse().unwrap();
-            let look = ComponentLook::new(&name, (&machines, &observed), None, now());
-            batch.admit(&look, kind)
-        });
-        Vec::from_iter(admitted.map(|(name, _)| *name)).join(" ")
+        let names: Vec<ComponentName> = names.iter().map(|it| it.parse().unwrap()).collect();
+        let look = |name| ComponentLook::new(name, (&machines, &observed), None, now());
+        decide(&Vec::from_iter(names.iter().map(look)))
     }
 
     #[test]

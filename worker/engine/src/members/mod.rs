@@ -18,6 +18,7 @@ mod look_standing;
 mod look_steps;
 mod machines;
 mod note;
+mod overdue;
 pub mod policy;
 #[cfg(test)]
 mod policy_tests;
@@ -41,6 +42,7 @@ pub use look_standing::ComponentLookStandingExt;
 pub use look_steps::ComponentLookStepsExt;
 pub use machines::Machines;
 pub use note::MembersNote;
+pub use overdue::{LaterBatch, OVERDUE_AFTER, RunningStep, StepWork, leaves_serving_members};
 pub use resync::{ComponentLookResyncExt, ResyncRefusal};
 pub use standing::{FailedStep, MachineStanding, Standing, Watched};
 pub use stored_note::{StoredNote, StoredNoteExt};

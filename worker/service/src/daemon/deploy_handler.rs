@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use sd_notify::NotifyState;
-use tokio::sync::{Mutex, Notify, watch};
+use tokio::sync::{Mutex, MutexGuard, Notify, watch};
 use windlass_adapters::queue::consumer::{Disposition, Handler};
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_engine::outcome::Outcome;
@@ -37,6 +37,8 @@ pub(super) struct DeployHandler<F> {
     pub(super) rolled_out: watch::Sender<Option<RolledOut>>,
     /// Held for an event, or for a step of a member.
     pub(super) rolling: Mutex<()>,
+    /// Has a receiver for each caller that waits for `rolling`.
+    blocked: watch::Sender<()>,
     /// Has a receiver for each `git push` or `status --wait` that follows a commit.
     pub(super) followers: watch::Sender<()>,
     last_pass: parking_lot::Mutex<Option<LastPass>>,
@@ -60,6 +62,7 @@ impl<F: Fleet> DeployHandler<F> {
             moved,
             rolled_out: watch::Sender::new(None),
             rolling: Mutex::new(()),
+            blocked: watch::Sender::new(()),
             followers: watch::Sender::new(()),
             last_pass: parking_lot::Mutex::new(None),
         }
@@ -73,6 +76,15 @@ impl<F: Fleet> DeployHandler<F> {
         };
         let head = self.reconciler.pipeline.source.fetch_once().await;
         head.is_ok_and(|head| head == pass.commit)
+    }
+
+    pub(super) async fn exclude_steps(&self) -> MutexGuard<'_, ()> {
+        let _counted = self.blocked.subscribe();
+        self.rolling.lock().await
+    }
+
+    pub(super) fn is_blocked(&self) -> bool {
+        self.blocked.receiver_count() > 0
     }
 
     pub(super) fn change_progress(&self, change: impl FnOnce(&mut DeployProgress)) {
@@ -123,7 +135,7 @@ impl<F: Fleet> Handler for DeployHandler<F> {
         if self.is_handled(&event).await {
             return Disposition::Ack;
         }
-        let _no_step = self.rolling.lock().await;
+        let _no_step = self.exclude_steps().await;
         let started = Timestamp::now();
         match self.run(&event).await {
             Ok(EventResult { report, then }) => {

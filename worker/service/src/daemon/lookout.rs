@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use futures_util::future::BoxFuture;
 use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
@@ -20,7 +21,7 @@ use super::deploy_handler::DeployHandler;
 use super::rolled_commit::RolledCommit;
 use crate::deploy::fleet::{Fleet as _, SshFleet};
 use crate::deploy::report::short;
-use crate::members::{Calm, Keeper, Listener, Memory, Round, Wanted};
+use crate::members::{Calm, Keeper, Listener, Memory, Round, StepHost, Wanted};
 use crate::periodic::PeriodicTask;
 use crate::roll::Probes;
 use crate::roll::cluster_survey::SurveyCacheExt as _;
@@ -30,6 +31,9 @@ const IDLE_PAUSE: Duration = Duration::from_secs(60);
 /// Less than two pauses, so that a late health check is replaced by a look.
 const HEALTH_LASTS: Duration = Duration::from_secs(45);
 const LOCK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The last commit for which a step of each component was interrupted.
+type InterruptedFor = parking_lot::Mutex<BTreeMap<ComponentName, String>>;
 
 pub(super) struct Lookout {
     deployer: Arc<DeployHandler<SshFleet>>,
@@ -47,6 +51,7 @@ pub(super) struct Lookout {
     calm: Option<Calm>,
     /// The sentences that were logged last.
     told: BTreeMap<ComponentName, String>,
+    interrupted_for: InterruptedFor,
 }
 
 impl Lookout {
@@ -66,6 +71,7 @@ impl Lookout {
             calm_at: None,
             calm: None,
             told: BTreeMap::new(),
+            interrupted_for: InterruptedFor::default(),
         }
     }
 
@@ -109,7 +115,12 @@ impl Lookout {
             rolling: &self.deployer.rolling,
             listener: &Log(&self.deployer),
         };
-        Ok(Some(keeper.round(&mut self.memory).await))
+        let host = Host {
+            deployer: &self.deployer,
+            rolled: self.commit.as_ref(),
+            interrupted_for: &self.interrupted_for,
+        };
+        Ok(Some(keeper.round_in(Some(&host), &mut self.memory).await))
     }
 
     /// For the health monitor, which cannot see on the nodes which steps failed.
@@ -240,6 +251,39 @@ impl PeriodicTask for Lookout {
         _ = self.rolled.changed().await;
         self.calm_at = None;
         self.calm = None;
+    }
+}
+
+struct Host<'a> {
+    deployer: &'a DeployHandler<SshFleet>,
+    rolled: Option<&'a String>,
+    interrupted_for: &'a InterruptedFor,
+}
+
+impl StepHost for Host<'_> {
+    fn is_roll_waiting(&self) -> bool {
+        self.deployer.is_blocked()
+    }
+
+    /// Asks the branch, because the commit's event may be with another worker, behind another
+    /// event, or in the broker whose step hangs.
+    fn gives_way<'a>(&'a self, component: &'a ComponentName) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let source = &self.deployer.reconciler.pipeline.source;
+            let Ok(head) = source.fetch_once().await else {
+                return false;
+            };
+            if self.rolled == Some(&head) || source.verify(&head).await.is_err() {
+                return false;
+            }
+            let mut commits = self.interrupted_for.lock();
+            commits.insert(component.clone(), head.clone()) != Some(head)
+        })
+    }
+
+    fn show_running(&self, steps: &[String]) {
+        self.deployer
+            .change_progress(|progress| progress.set_running_steps(steps));
     }
 }
 

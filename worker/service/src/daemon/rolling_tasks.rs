@@ -118,7 +118,7 @@ impl<F: Fleet> RollingTaskScheduler<F> {
         }
         tokio::time::sleep(CLOCK_SKEW).await;
         // A roll that is being planned has left no trace on the nodes yet.
-        let no_roll = self.deployer.rolling.lock().await;
+        let no_roll = self.deployer.exclude_steps().await;
         let Some(request) = first_due(client, &conditions.nodes).await else {
             return;
         };

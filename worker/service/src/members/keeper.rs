@@ -1,13 +1,16 @@
 //! One round over the components that need looks: ask all machines, note what was learned, do the first
-//! steps that are due. The worker and `windlass roll` repeat it.
+//! steps that are due. The worker and `windlass roll` repeat it. While a step is overdue, the round
+//! goes on looking after the other components.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use jiff::Timestamp;
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::Mutex;
+use tokio::time::Instant;
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::members::policy::{
     self, LONGEST_INTERVAL, MembershipAction, MembershipPause, SHORTEST_INTERVAL,
@@ -22,17 +25,18 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::Model;
 use windlass_render::component::{Components, FolderExt as _};
-use windlass_report::report;
 
-use super::jobs::{self, NotDone};
+use super::jobs;
+use super::listener::{Listener, StepHost};
 use super::memory::Memory;
-use super::probing::{self, Ran, failing};
+use super::probing::failing;
+use super::steps::{MARK_SECONDS, NoRoll, PlannedSteps, StepRunner};
 use crate::roll::{Probes, observe};
 
 const SHORT_PAUSE: Duration = SHORTEST_INTERVAL.unsigned_abs();
 const LONGEST_PAUSE: Duration = LONGEST_INTERVAL.unsigned_abs();
-/// For reading or writing a mark.
-const MARK_SECONDS: u32 = 10;
+/// The running steps need the nodes' processors.
+const PAUSE_BESIDE_STEPS: Duration = Duration::from_secs(10);
 
 /// Who has which component in a commit. Only these, and whom their notes name, are believed as members.
 #[derive(Debug, Clone)]
@@ -61,13 +65,6 @@ impl Wanted {
         let nodes = self.nodes.get(component).map(Vec::as_slice);
         (nodes.unwrap_or_default(), self.rolled_out)
     }
-}
-
-/// Hears of each step, in words.
-pub trait Listener: Sync {
-    fn begins(&self, component: &ComponentName, step: &str);
-    fn done(&self, component: &ComponentName, step: &str);
-    fn failed(&self, component: &ComponentName, step: &str, why: &str);
 }
 
 #[derive(Debug, Default)]
@@ -199,7 +196,11 @@ fn admit(
 
 impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     pub async fn round(&self, memory: &mut Memory) -> Round {
-        let observed = self.observe(memory).await;
+        self.round_in(None, memory).await
+    }
+
+    pub(crate) async fn round_in(&self, host: Option<&dyn StepHost>, memory: &mut Memory) -> Round {
+        let observed = self.observe(memory, &[]).await;
         let probes_watch = memory.querying.is_none();
         let mut looks = looks((self.machines, &observed), self.wanted);
         self.read_fences(&observed, &mut looks).await;
@@ -253,7 +254,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         if steps.is_empty() {
             return round;
         }
-        self.run_steps(steps, &observed, memory).await
+        Box::pin(self.run_steps(steps, &observed, host, memory)).await
     }
 
     async fn read_fences(&self, observed: &Observed, looks: &mut [ComponentLook<'_>]) {
@@ -294,11 +295,12 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         }
     }
 
-    async fn observe(&self, memory: &Memory) -> Observed {
+    /// `busy`: components that are not queried, because a query would compete with their step.
+    async fn observe(&self, memory: &Memory, busy: &[ComponentName]) -> Observed {
         let mut observed = observe::releases(self.probes.nodes, &self.machines.order).await;
         let querying = memory.querying.clone().unwrap_or_default();
         let _alone = querying.lock().await;
-        observe::members(self.probes.nodes, &mut observed).await;
+        observe::members_except(self.probes.nodes, &mut observed, busy).await;
         observed
     }
 
@@ -324,10 +326,12 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         count > 0 && failing(&self.probes, links).await.len() == count
     }
 
+    /// Ends when no step runs any more.
     async fn run_steps(
         &self,
-        mut steps: Vec<(&mut ComponentLook<'_>, DueStep)>,
+        steps: PlannedSteps<'_, '_>,
         observed: &Observed,
+        host: Option<&dyn StepHost>,
         memory: &mut Memory,
     ) -> Round {
         let mut round = Round {
@@ -338,66 +342,54 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         let Ok(no_roll) = self.rolling.try_lock().map(Arc::new) else {
             return round;
         };
-        let mut running = Vec::new();
-        for (look, step) in &mut steps {
-            running.push(self.run_step(look, observed, step, Arc::clone(&no_roll)));
-        }
-        drop(no_roll);
-        let results = join_all(running).await;
-        for ((look, step), result) in steps.into_iter().zip(results) {
-            let memory = memory.of(look.component);
-            match result {
-                Ok(()) => {
-                    (round.changed, round.pause) = (true, Duration::ZERO);
-                    memory.succeeded(step, Timestamp::now());
+        // Once it is released, a roll may make `wanted` out of date.
+        let still_no_roll = Arc::downgrade(&no_roll);
+        let runner = StepRunner::new(&self.probes, self.listener, host, memory);
+        let state = runner.state.lock().await;
+        let mut first = Box::pin(runner.run(state, steps, observed, no_roll));
+        let (mut is_first_over, mut later) = (false, FuturesUnordered::new());
+        while !(is_first_over && later.is_empty()) {
+            tokio::select! {
+                () = &mut first, if !is_first_over => is_first_over = true,
+                Some(()) = later.next() => {}
+                () = runner.until_look_is_due() => {
+                    if let Some(no_roll) = still_no_roll.upgrade() {
+                        later.push(Box::pin(self.look_beside(&runner, no_roll)));
+                    }
                 }
-                Err(NotDone::Stale(_)) => {}
-                Err(NotDone::Failed(error)) => memory.failed(step, error, Timestamp::now()),
             }
+        }
+        if runner.state.lock().await.changed {
+            (round.changed, round.pause) = (true, Duration::ZERO);
         }
         round
     }
 
-    async fn run_step(
-        &self,
-        look: &mut ComponentLook<'_>,
-        observed: &Observed,
-        (node, kind): &DueStep,
-        no_roll: Arc<MutexGuard<'_, ()>>,
-    ) -> Result<(), NotDone> {
-        let component = look.component;
-        let (words, founded) = (kind.words(node), look.standing(true, &[]).founded.is_some());
-        self.listener.begins(component, &words);
-        let mut deferred = look.deferred(node, kind);
-        let ran = match &mut deferred {
-            Some(deferred) => probing::run_deferred(&self.probes, deferred).await,
-            None => jobs::perform(self.probes.nodes, (look, observed), (node, kind))
-                .await
-                .map(|()| Ran::Now),
-        };
-        // Probing changes nothing, and the next roll may bring the fix.
-        drop(no_roll);
-        let result = match (ran, &deferred) {
-            (Ok(ran), Some(deferred)) => probing::judge_deferred(&self.probes, deferred, ran).await,
-            (ran, _) => ran.map(drop),
-        };
-        match &result {
-            Ok(()) => {
-                self.listener
-                    .done(component, &report::members::done(node, kind, founded));
+    /// Looks after the components without a running step, and runs the steps that need not wait.
+    async fn look_beside(&self, runner: &StepRunner<'_, N, P>, no_roll: NoRoll<'_>) {
+        let mut state = runner.state.lock().await;
+        let (busy, mut batch) = (state.busy_components(), state.later_batch());
+        let observed = self.observe(state.memory, &busy).await;
+        let mut looks = looks((self.machines, &observed), self.wanted);
+        let (views, now) = (views(&looks), Timestamp::now());
+        let (mut steps, mut pause) = (Vec::new(), LONGEST_PAUSE);
+        for (look, mut view) in looks.iter_mut().zip(views) {
+            if busy.contains(look.component) {
+                continue;
             }
-            Err(NotDone::Stale(why)) => {
-                tracing::debug!(%component, why, "replanning a membership step")
-            }
-            Err(NotDone::Failed(error)) => {
-                let why = error.to_string();
-                self.listener.failed(component, &words, &why);
-                if let Some(script) = look.note_failure(kind, &why) {
-                    // Only `windlass status` misses it.
-                    drop(self.probes.nodes.run(node, &script, MARK_SECONDS).await);
-                }
+            let memory = state.memory.of(look.component);
+            let action = policy::next(&view, memory, now);
+            let next = Box::pin(self.probe_links(look, &mut view, action, memory, now)).await;
+            match next {
+                Next::Run(step) if batch.admit(look, &step) => steps.push((look, step)),
+                Next::Run(_) => {}
+                Next::Wait { pause: own, .. } => pause = pause.min(own.interval.unsigned_abs()),
             }
         }
-        result
+        state.next_look = Instant::now() + pause.max(PAUSE_BESIDE_STEPS);
+        runner.run(state, steps, &observed, no_roll).await;
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,11 +4,16 @@
 mod calm;
 mod jobs;
 mod keeper;
+mod listener;
 mod memory;
 mod probing;
+mod stall;
+mod steps;
 
 pub(crate) use calm::Calm;
 pub use jobs::write_notes;
 pub(crate) use keeper::membership;
-pub use keeper::{Keeper, Listener, Round, Wanted, standings, standings_with};
+pub use keeper::{Keeper, Round, Wanted, standings, standings_with};
+pub use listener::Listener;
+pub(crate) use listener::StepHost;
 pub use memory::Memory;

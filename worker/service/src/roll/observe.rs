@@ -10,7 +10,7 @@ use windlass_engine::observed::{
     Found, NodeObservation, NodeState, Observed, StateReply, UnusableRelease,
 };
 use windlass_model::collect::CollectMap as _;
-use windlass_model::ids::NodeName;
+use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::{Bundle, Questions};
 
 const STATES_AT_ONCE: usize = 3;
@@ -52,7 +52,7 @@ pub async fn inspect<N: NodeWriter + 'static>(
         });
     }
     observed.found = tasks.join_all().await.into_iter().collect_map();
-    member_states(&**nodes, observed, true).await;
+    member_states(&**nodes, observed, true, &[]).await;
 }
 
 /// The fence of the roll that brought each node its release. Only components with `once` need it.
@@ -93,10 +93,23 @@ pub async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed 
 
 /// Asks `members.state` of each component that has it, in the words of the node's confirmed release.
 pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
-    member_states(nodes, observed, false).await;
+    members_except(nodes, observed, &[]).await;
 }
 
-async fn member_states<N: NodeWriter>(nodes: &N, observed: &mut Observed, is_for_plan: bool) {
+pub(crate) async fn members_except<N: NodeWriter>(
+    nodes: &N,
+    observed: &mut Observed,
+    skipped: &[ComponentName],
+) {
+    member_states(nodes, observed, false, skipped).await;
+}
+
+async fn member_states<N: NodeWriter>(
+    nodes: &N,
+    observed: &mut Observed,
+    is_for_plan: bool,
+    skipped: &[ComponentName],
+) {
     let asked = observed.nodes.iter_mut().map(async |(node, seen)| {
         let NodeObservation::State(state) = seen else {
             return;
@@ -105,7 +118,7 @@ async fn member_states<N: NodeWriter>(nodes: &N, observed: &mut Observed, is_for
         let is_asked = !state.is_changing();
         let held = state.current.iter().flat_map(|own| &own.components);
         let held: Vec<_> = held
-            .filter(|own| is_asked && own.members.is_some())
+            .filter(|own| is_asked && own.members.is_some() && !skipped.contains(&own.name))
             .collect();
         // Each further query at once costs an SSH session, which pays only while a plan or steps wait.
         let is_awaited = is_for_plan || state.components.values().any(|own| !own.due.is_empty());

@@ -29,6 +29,8 @@ pub(crate) struct DeployProgress {
     pub(crate) has_event: bool,
     /// A membership step or a deferred action is running.
     pub(crate) has_step: bool,
+    /// The running steps, once several have overlapped: the latest line may be of one that has ended.
+    overlapping_steps: Option<String>,
     /// The last such step failed, so what its retries report is no progress.
     pub(crate) is_retrying: bool,
     pub(crate) turns: BTreeMap<NodeName, TurnActivity>,
@@ -69,9 +71,16 @@ impl DeployProgress {
     }
 
     pub(crate) fn set_activity(&mut self, words: String, now: Timestamp) {
-        self.activity = Some(words);
+        self.activity = self.overlapping_steps.clone().or(Some(words));
         if !self.is_retrying {
             self.advanced = now;
+        }
+    }
+
+    pub(crate) fn set_running_steps(&mut self, steps: &[String]) {
+        if steps.len() > 1 || self.overlapping_steps.is_some() {
+            self.overlapping_steps = (!steps.is_empty()).then(|| steps.join("; "));
+            self.activity.clone_from(&self.overlapping_steps);
         }
     }
 
@@ -121,6 +130,20 @@ mod tests {
             Vec::from_iter(progress.lines_from(298).map(|(_, line)| line)),
             ["298", "299"]
         );
+    }
+
+    #[test]
+    fn the_activity_names_the_step_that_still_runs() {
+        let (mut progress, now) = (DeployProgress::default(), Timestamp::UNIX_EPOCH);
+        let steps = ["rabbitmq: vps1 bootstraps", "gluster: vps1 bootstraps"].map(String::from);
+        progress.set_running_steps(&steps);
+        progress.set_running_steps(&steps[..1]);
+        progress.add_line("gluster: bootstrapped on vps1".to_owned(), now);
+        assert_eq!(progress.activity.as_ref(), Some(&steps[0]));
+        progress.set_running_steps(&[]);
+        progress.set_running_steps(&steps[1..]);
+        progress.set_activity("its own line".to_owned(), now);
+        assert_eq!(progress.activity.as_deref(), Some("its own line"));
     }
 
     #[test]

@@ -1,0 +1,301 @@
+//! Rounds over two new nodes in memory, on which the bootstrap of `broker` hangs.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::BoxFuture;
+use tokio::sync::Notify;
+use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader};
+use windlass_engine::members::Job;
+use windlass_engine::observed::{Found, NodeState, StateReply};
+use windlass_engine::plan::Turn;
+use windlass_engine::plan::fixtures::{self, member, node};
+use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::ids::{Digest, NodePath};
+use windlass_model::release::{Questions, Release, ReleaseComponent};
+use windlass_model::stored::ScriptView;
+
+use super::*;
+
+/// `index` needs `broker`.
+const COMPONENTS: [&str; 3] = ["broker", "cache", "index"];
+const TIMEOUT_SECONDS: u64 = 300;
+
+type Member = (NodeName, ComponentName);
+
+#[derive(Default)]
+struct Recorded {
+    notes: BTreeMap<Member, Vec<u8>>,
+    inside: BTreeSet<Member>,
+    jobs: Vec<String>,
+    shown: Vec<String>,
+    measurements: u64,
+}
+
+#[derive(Default)]
+struct World {
+    recorded: parking_lot::Mutex<Recorded>,
+    interrupted: Notify,
+    join_seconds: u64,
+    bytes_per_measurement: u64,
+    /// A newer commit, and its roll, wait.
+    has_commit: bool,
+}
+
+impl World {
+    /// Returns how many seconds the round took.
+    async fn round(&self, host: Option<&dyn StepHost>) -> u64 {
+        let order = vec![node("a"), node("b")];
+        let nodes = COMPONENTS.map(|name| (name.parse().unwrap(), order.clone()));
+        let wanted = Wanted {
+            nodes: nodes.into(),
+            rolled_out: Timestamp::now(),
+        };
+        let keeper = Keeper {
+            probes: Probes {
+                nodes: self,
+                prober: self,
+            },
+            machines: &Machines {
+                cluster: vec![fixtures::cluster()],
+                order,
+                ..Machines::default()
+            },
+            wanted: Some(&wanted),
+            rolling: &Mutex::new(()),
+            listener: self,
+        };
+        let began = Instant::now();
+        Box::pin(keeper.round_in(host, &mut Memory::of_worker())).await;
+        began.elapsed().as_secs()
+    }
+
+    fn jobs(&self) -> String {
+        self.recorded.lock().jobs.join(", ")
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_services_go_on_beside_a_hung_step_and_progress_names_it() {
+    for is_worker in [true, false] {
+        let world = World::default();
+        let host = is_worker.then_some::<&dyn StepHost>(&world);
+        assert_eq!(world.round(host).await, TIMEOUT_SECONDS);
+        assert_eq!(
+            world.jobs(),
+            "broker: a bootstraps, cache: a bootstraps, cache: b joins"
+        );
+        let shown = &world.recorded.lock().shown;
+        let mut later = shown.iter().skip_while(|it| *it != "cache is done");
+        assert_eq!(later.nth(1).unwrap(), "broker: a bootstraps");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_stalled_step_gives_way_to_a_newer_commit() {
+    for (has_commit, bytes_per_measurement, seconds) in [
+        (true, 0, 105),
+        (true, 1 << 20, TIMEOUT_SECONDS),
+        (false, 0, TIMEOUT_SECONDS),
+    ] {
+        let world = World {
+            has_commit,
+            bytes_per_measurement,
+            ..World::default()
+        };
+        assert_eq!(world.round(Some(&world)).await, seconds);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_step_is_retried_beside_a_transfer_unless_a_roll_waits() {
+    for (has_commit, attempts) in [(false, 2), (true, 1)] {
+        let world = World {
+            has_commit,
+            join_seconds: 400,
+            bytes_per_measurement: 1 << 30,
+            ..World::default()
+        };
+        world.round(Some(&world)).await;
+        assert_eq!(world.jobs().matches("broker").count(), attempts);
+        assert_eq!(world.jobs().matches("cache: b joins").count(), 1);
+    }
+}
+
+impl Listener for World {
+    fn begins(&self, component: &ComponentName, step: &str) {
+        let shown = &mut self.recorded.lock().shown;
+        shown.push(format!("{component}: {step}"));
+    }
+
+    fn done(&self, component: &ComponentName, _: &str) {
+        let shown = &mut self.recorded.lock().shown;
+        shown.push(format!("{component} is done"));
+    }
+
+    fn failed(&self, _: &ComponentName, _: &str, _: &str) {}
+}
+
+impl StepHost for World {
+    fn is_roll_waiting(&self) -> bool {
+        self.has_commit
+    }
+
+    fn gives_way<'a>(&'a self, _: &'a ComponentName) -> BoxFuture<'a, bool> {
+        Box::pin(async { self.has_commit })
+    }
+
+    fn show_running(&self, steps: &[String]) {
+        self.recorded.lock().shown.push(steps.join("; "));
+    }
+}
+
+impl Prober for World {
+    async fn probe(&self, _: &Gate) -> ProbeResult {
+        unreachable!()
+    }
+}
+
+impl NodeReader for World {
+    async fn status(&self, name: &NodeName) -> Result<NodeState, NodeError> {
+        let mut components = COMPONENTS.map(member);
+        components[2].needs = vec![components[0].name.clone()];
+        for members in components.iter_mut().filter_map(|it| it.members.as_mut()) {
+            let mut script = ScriptView::of(&members.state);
+            script.directives.parallel = true;
+            script.directives.parallel_bootstrap = true;
+            (members.state, members.settle) = (script.stored(), 0);
+        }
+        let release = fixtures::release(name.as_str(), "c", &[], components.into(), Vec::new());
+        let mut state = fixtures::state(Some(&release));
+        state.clock = Timestamp::now().as_second();
+        for ((node, component), note) in &self.recorded.lock().notes {
+            if node == name {
+                state.components.entry(component.clone()).or_default().note = Some(note.clone());
+            }
+        }
+        Ok(state)
+    }
+
+    async fn read_files(
+        &self,
+        _: &NodeName,
+        _: &[NodePath],
+    ) -> Result<BTreeMap<NodePath, Vec<u8>>, NodeError> {
+        unreachable!()
+    }
+
+    async fn logs(&self, _: &NodeName, _: &str, _: u32) -> Result<Vec<String>, NodeError> {
+        unreachable!()
+    }
+
+    async fn listening(&self, _: &NodeName) -> Result<BTreeSet<u16>, NodeError> {
+        unreachable!()
+    }
+}
+
+impl NodeWriter for World {
+    async fn member_state(
+        &self,
+        node: &NodeName,
+        of: &ReleaseComponent,
+    ) -> Result<StateReply, NodeError> {
+        let member = (node.clone(), of.name.clone());
+        let is_in = self.recorded.lock().inside.contains(&member);
+        Ok(fixtures::says(if is_in { "in id=x" } else { "none" }))
+    }
+
+    async fn write_note(
+        &self,
+        node: &NodeName,
+        of: &ComponentName,
+        (_, note): (Option<Digest>, &[u8]),
+    ) -> Result<(), NodeError> {
+        let notes = &mut self.recorded.lock().notes;
+        notes.insert((node.clone(), of.clone()), note.to_vec());
+        Ok(())
+    }
+
+    async fn carry_out(&self, job: &Job, _: &[u8]) -> Result<Vec<u8>, NodeError> {
+        let words = format!("{}: {}", job.component, job.kind.words(&job.node));
+        self.recorded.lock().jobs.push(words);
+        if job.component.as_str() == "broker" {
+            let limit = Duration::from_secs(TIMEOUT_SECONDS);
+            _ = tokio::time::timeout(limit, self.interrupted.notified()).await;
+            return Err(NodeError::Unreachable {
+                node: job.node.clone(),
+                why: "it hung".to_owned(),
+            });
+        }
+        let is_join = job.kind == JobKind::Join;
+        let seconds = if is_join { self.join_seconds } else { 0 };
+        tokio::time::sleep(Duration::from_secs(seconds)).await;
+        let member = (job.node.clone(), job.component.clone());
+        let mut recorded = self.recorded.lock();
+        recorded.inside.insert(member.clone());
+        recorded.notes.insert(member, job.after.clone().unwrap());
+        Ok(Vec::new())
+    }
+
+    async fn run(
+        &self,
+        _: &NodeName,
+        script: &str,
+        _: u32,
+    ) -> Result<(Option<i32>, String), NodeError> {
+        if script.ends_with(include_str!("../interrupt.sh")) {
+            self.interrupted.notify_waiters();
+        }
+        let mut recorded = self.recorded.lock();
+        recorded.measurements += 1;
+        let bytes = recorded.measurements * self.bytes_per_measurement;
+        Ok((Some(0), format!("{bytes}\n")))
+    }
+
+    async fn read_secrets(
+        &self,
+        _: &NodeName,
+        _: &[NodePath],
+    ) -> Result<BTreeMap<NodePath, Vec<u8>>, NodeError> {
+        unreachable!()
+    }
+
+    async fn inspect(&self, _: &NodeName, _: &Questions) -> Result<Found, NodeError> {
+        unreachable!()
+    }
+
+    async fn claim(&self, _: &Fence, _: &NodeName) -> Result<Claimed, NodeError> {
+        unreachable!()
+    }
+
+    async fn stage(&self, _: &Fence, _: &str, _: &Release, _: &Turn) -> Result<(), NodeError> {
+        unreachable!()
+    }
+
+    async fn check(&self, _: &Fence, _: &str, _: &NodeName) -> Result<Vec<CheckOutput>, NodeError> {
+        unreachable!()
+    }
+
+    async fn drain(&self, _: &Fence, _: &str, _: &NodeName) -> Result<(), NodeError> {
+        unreachable!()
+    }
+
+    async fn undrain(&self, _: &Fence, _: &str, _: &NodeName) -> Result<(), NodeError> {
+        unreachable!()
+    }
+
+    async fn activate(&self, _: &Fence, _: &str, _: &NodeName, _: u32) -> Result<(), NodeError> {
+        unreachable!()
+    }
+
+    async fn extend(&self, _: &Fence, _: &str, _: &NodeName, _: u32) -> Result<(), NodeError> {
+        unreachable!()
+    }
+
+    async fn confirm(&self, _: &Fence, _: &str, _: &NodeName) -> Result<(), NodeError> {
+        unreachable!()
+    }
+
+    async fn rollback(&self, _: &Fence, _: &str, _: &NodeName, _: &str) -> Result<(), NodeError> {
+        unreachable!()
+    }
+}

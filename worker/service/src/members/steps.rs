@@ -1,0 +1,224 @@
+//! Runs the steps of one round, and knows which of them have not ended.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use jiff::Timestamp;
+use tokio::sync::{Mutex, MutexGuard};
+use tokio::time::{Instant, sleep};
+use windlass_adapters::ports::{NodeWriter, Prober};
+use windlass_engine::members::policy::LONGEST_INTERVAL;
+use windlass_engine::members::{
+    ComponentLook, ComponentLookDeferredExt as _, DueStep, LaterBatch, OVERDUE_AFTER, RunningStep,
+};
+use windlass_engine::observed::Observed;
+use windlass_model::ids::ComponentName;
+use windlass_report::report;
+
+use super::jobs::{self, NotDone};
+use super::listener::{Listener, StepHost};
+use super::memory::Memory;
+use super::probing::{self, Ran};
+use super::stall::StallWatch;
+use crate::roll::Probes;
+
+/// For reading or writing a mark.
+pub(super) const MARK_SECONDS: u32 = 10;
+const TICK: Duration = Duration::from_secs(1);
+
+/// Keeps this process from rolling until the last step has dropped it.
+pub(super) type NoRoll<'a> = Arc<MutexGuard<'a, ()>>;
+pub(super) type PlannedSteps<'l, 'o> = Vec<(&'l mut ComponentLook<'o>, DueStep)>;
+
+struct BegunStep {
+    step: RunningStep,
+    words: String,
+    at: Instant,
+    /// No roll was waiting when it began. Otherwise steps could follow each other for ever.
+    precedes_roll: bool,
+}
+
+/// A look locks it, so that no step counts as ended which the look may have seen half way.
+pub(super) struct RoundState<'a> {
+    pub(super) memory: &'a mut Memory,
+    pub(super) next_look: Instant,
+    /// A step was done.
+    pub(super) changed: bool,
+    running: BTreeMap<ComponentName, BegunStep>,
+}
+
+impl RoundState<'_> {
+    pub(super) fn busy_components(&self) -> Vec<ComponentName> {
+        self.running.keys().cloned().collect()
+    }
+
+    pub(super) fn later_batch(&self) -> LaterBatch {
+        let running = self.running.values().map(|begun| {
+            let mut step = begun.step.clone();
+            step.is_overdue = begun.at.elapsed() >= OVERDUE_AFTER;
+            step
+        });
+        LaterBatch::beside(running.collect())
+    }
+
+    fn is_look_due(&self) -> bool {
+        let mut running = self.running.values();
+        Instant::now() >= self.next_look
+            && running.any(|it| it.precedes_roll && it.at.elapsed() >= OVERDUE_AFTER)
+    }
+}
+
+pub(super) struct StepRunner<'a, N, P> {
+    probes: &'a Probes<'a, N, P>,
+    listener: &'a dyn Listener,
+    host: Option<&'a dyn StepHost>,
+    pub(super) state: Mutex<RoundState<'a>>,
+}
+
+impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
+    pub(super) fn new(
+        probes: &'a Probes<'a, N, P>,
+        listener: &'a dyn Listener,
+        host: Option<&'a dyn StepHost>,
+        memory: &'a mut Memory,
+    ) -> Self {
+        Self {
+            probes,
+            listener,
+            host,
+            state: Mutex::new(RoundState {
+                memory,
+                next_look: Instant::now(),
+                changed: false,
+                running: BTreeMap::new(),
+            }),
+        }
+    }
+
+    /// Ends when the other services have waited long enough for a running step.
+    pub(super) async fn until_look_is_due(&self) {
+        loop {
+            sleep(TICK).await;
+            let mut state = self.state.lock().await;
+            if state.is_look_due() {
+                state.next_look = Instant::now() + LONGEST_INTERVAL.unsigned_abs();
+                return;
+            }
+        }
+    }
+
+    /// `state`: locked since the look that chose the steps.
+    pub(super) async fn run(
+        &self,
+        mut state: MutexGuard<'_, RoundState<'a>>,
+        steps: PlannedSteps<'_, '_>,
+        observed: &Observed,
+        no_roll: NoRoll<'_>,
+    ) {
+        let precedes_roll =
+            state.running.is_empty() || !self.host.is_some_and(StepHost::is_roll_waiting);
+        let mut running = Vec::new();
+        for (look, step) in steps {
+            let begun = BegunStep {
+                step: RunningStep::new(look, &step),
+                words: step.1.words(&step.0),
+                at: Instant::now(),
+                precedes_roll,
+            };
+            self.listener.begins(look.component, &begun.words);
+            state.running.insert(look.component.clone(), begun);
+            self.show_running(&state);
+            running.push(self.run_and_record(look, observed, step, Arc::clone(&no_roll)));
+        }
+        drop((state, no_roll));
+        join_all(running).await;
+    }
+
+    fn show_running(&self, state: &RoundState<'_>) {
+        if let Some(host) = self.host {
+            let running = state.running.iter();
+            let steps = running.map(|(component, it)| format!("{component}: {}", it.words));
+            host.show_running(&Vec::from_iter(steps));
+        }
+    }
+
+    async fn run_and_record(
+        &self,
+        look: &mut ComponentLook<'_>,
+        observed: &Observed,
+        step: DueStep,
+        no_roll: NoRoll<'_>,
+    ) {
+        let (component, watch) = (look.component, StallWatch::of(look, &step));
+        let running = Box::pin(self.run_step(look, observed, &step, no_roll));
+        let result = match (&watch, self.host) {
+            (Some(watch), Some(host)) => tokio::select! {
+                result = running => result,
+                never = Box::pin(watch.run(self.probes.nodes, host)) => match never {},
+            },
+            _ => running.await,
+        };
+        let mut state = self.state.lock().await;
+        state.running.remove(component);
+        let now = Timestamp::now();
+        match result {
+            Ok(()) => {
+                state.memory.of(component).succeeded(step, now);
+                (state.changed, state.next_look) = (true, Instant::now());
+            }
+            Err(NotDone::Stale(_)) => {}
+            Err(NotDone::Failed(error)) => {
+                state.memory.of(component).failed(step, error, now);
+            }
+        }
+        self.show_running(&state);
+        // A command shows only the step that it heard of last.
+        if let (None, Some((component, begun))) = (self.host, state.running.first_key_value()) {
+            self.listener.begins(component, &begun.words);
+        }
+    }
+
+    async fn run_step(
+        &self,
+        look: &mut ComponentLook<'_>,
+        observed: &Observed,
+        (node, kind): &DueStep,
+        no_roll: NoRoll<'_>,
+    ) -> Result<(), NotDone> {
+        let component = look.component;
+        let (words, founded) = (kind.words(node), look.standing(true, &[]).founded.is_some());
+        let mut deferred = look.deferred(node, kind);
+        let ran = match &mut deferred {
+            Some(deferred) => probing::run_deferred(self.probes, deferred).await,
+            None => jobs::perform(self.probes.nodes, (look, observed), (node, kind))
+                .await
+                .map(|()| Ran::Now),
+        };
+        // Probing changes nothing, and the next roll may bring the fix.
+        drop(no_roll);
+        let result = match (ran, &deferred) {
+            (Ok(ran), Some(deferred)) => probing::judge_deferred(self.probes, deferred, ran).await,
+            (ran, _) => ran.map(drop),
+        };
+        match &result {
+            Ok(()) => {
+                self.listener
+                    .done(component, &report::members::done(node, kind, founded));
+            }
+            Err(NotDone::Stale(why)) => {
+                tracing::debug!(%component, why, "replanning a membership step")
+            }
+            Err(NotDone::Failed(error)) => {
+                let why = error.to_string();
+                self.listener.failed(component, &words, &why);
+                if let Some(script) = look.note_failure(kind, &why) {
+                    // Only `windlass status` misses it.
+                    drop(self.probes.nodes.run(node, &script, MARK_SECONDS).await);
+                }
+            }
+        }
+        result
+    }
+}
