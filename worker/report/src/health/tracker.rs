@@ -9,7 +9,7 @@ use windlass_model::ids::NodeName;
 use super::diagnosis::{AlertDelay, Diagnosis, HealthReport};
 use super::sites::SiteStatus;
 use super::state::HealthState;
-use crate::report::alert::{Alert, AlertKey};
+use crate::report::alert::{Alert, AlertKey, AlertKind};
 use crate::report::message::Text;
 use crate::report::times::when;
 
@@ -268,7 +268,10 @@ impl TrackedAlert {
     fn left_behind(&self, diagnosis: &Diagnosis) -> bool {
         let is_related = !self.faults.is_disjoint(&diagnosis.faults)
             || !self.nodes.is_disjoint(&diagnosis.nodes);
-        is_related && (self.is_urgent || !diagnosis.alert.urgent)
+        // A lost node degrades the same sites and services as most other faults do.
+        let is_new_loss = diagnosis.alert.key.kind == AlertKind::NodeAway
+            && !diagnosis.roots.is_subset(&self.diagnosis.faults);
+        is_related && !is_new_loss && (self.is_urgent || !diagnosis.alert.urgent)
     }
 
     fn recovery(&self, report: &HealthReport) -> Option<String> {
@@ -284,7 +287,6 @@ impl TrackedAlert {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::alert::AlertKind;
     use crate::report::message::{Level, Message};
 
     /// `d`: a full disk with a member down. `m`: the member alone. `j`: it joins. `?`: their node
@@ -340,6 +342,28 @@ mod tests {
                 tracker.alerts.values().filter(|it| it.is_open).count(),
                 open
             );
+        }
+    }
+
+    #[test]
+    fn a_node_that_is_lost_after_a_repair_is_a_new_incident() {
+        let (mut outage, mut loss) = (report('d'), report('d'));
+        outage.diagnoses[0].alert.urgent = true;
+        let lost = &mut loss.diagnoses[0];
+        lost.alert.key = AlertKind::NodeAway.about("vps2");
+        lost.roots = ["N".to_owned()].into();
+        // As in the outage, a member is missing.
+        lost.faults = ["N", "M"].map(str::to_owned).into();
+        loss.states.insert("D".to_owned(), HealthState::Up);
+        let (mut tracker, mut now) = (AlertTracker::default(), Timestamp::UNIX_EPOCH);
+        for found in [outage, loss] {
+            for _ in 0..CHECKS_TO_OPEN {
+                now += SignedDuration::from_secs(5);
+                tracker.advance(&found, now, SignedDuration::from_mins(1));
+            }
+            let open = tracker.alerts.iter().filter(|(_, it)| it.is_open);
+            let open = Vec::from_iter(open.map(|(key, _)| key));
+            assert_eq!(open, [&found.diagnoses[0].alert.key]);
         }
     }
 

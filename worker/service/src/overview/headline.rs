@@ -2,7 +2,7 @@
 
 use windlass_adapters::store::latest_roll::ReportExt as _;
 use windlass_engine::outcome::{Outcome, OutcomeExt as _};
-use windlass_report::health::HealthState;
+use windlass_report::health::{HealthState, TrackedAlert};
 use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::node_list::{part, part_with_verb, with_verb};
@@ -81,7 +81,14 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
         .min_by_key(|own| StateMark::of_alert(own));
     // A roll may be what mends the rest.
     let is_first = |own: &&Alert| !known.is_busy() || StateMark::of_alert(own) == StateMark::Stop;
-    let alert = blocking_rollback(overview).or_else(|| worst.filter(is_first));
+    let lost = lost_node(known, worst);
+    let alert = blocking_rollback(overview).or_else(|| match lost {
+        Some(lost) => {
+            let mut firing = overview.alerts.firing();
+            firing.find(|it| it.key == lost.diagnosis.alert.key)
+        }
+        None => worst.filter(is_first),
+    });
     let (mark, message) = match (alert, &known.rolling) {
         (Some(own), _) => (
             StateMark::of_alert(worst.unwrap_or(own)),
@@ -94,9 +101,14 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
                 .extend(deployment::activity(known).filter(|_| trace.awaited.is_none()));
             (mark, message)
         }
-        (None, None) => match &known.details.rollback {
-            Some(turn) => (StateMark::Busy, taking_back(turn)),
-            None => match deployment::in_progress(known) {
+        (None, None) => match (&known.details.rollback, lost) {
+            (Some(turn), _) => (StateMark::Busy, taking_back(turn)),
+            (None, Some(lost)) => {
+                let mut message = lost.diagnosis.pending().message;
+                message.steps.clear();
+                (StateMark::Warn, message)
+            }
+            (None, None) => match deployment::in_progress(known) {
                 Some(message) => (StateMark::Busy, message),
                 None => with_health(known, at_rest(known)),
             },
@@ -107,6 +119,26 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
         message,
         alert,
     }
+}
+
+/// The node that became unreachable last, even before its alert opens. Only an outage, a stuck node
+/// and a later rollback come before it.
+fn lost_node<'a>(known: &'a KnownCluster, worst: Option<&Alert>) -> Option<&'a TrackedAlert> {
+    let is_current = !known.is_busy() && known.fresh_nodes().is_some();
+    let health = known.details.health.as_ref().filter(|_| is_current)?;
+    let tracked = health.tracker.alerts.values();
+    let lost = tracked
+        .filter(|it| it.is_present && it.diagnosis.alert.key.kind == AlertKind::NodeAway)
+        .max_by_key(|it| it.since)?;
+    let comes_later = worst.is_some_and(|worst| match StateMark::of_alert(worst) {
+        StateMark::Stop => true,
+        StateMark::Back => {
+            let mut latest = known.latest.iter();
+            latest.any(|it| worst.report == Some(it.id) && it.ended > lost.since)
+        }
+        _ => false,
+    });
+    (!comes_later).then_some(lost)
 }
 
 /// The latest roll's rollback, if it has left a node without a release and no node is stuck.
