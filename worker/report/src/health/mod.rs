@@ -31,6 +31,7 @@ pub use availability::{Availability, AvailabilitySlot};
 pub use diagnosis::{Diagnosis, HealthReport};
 pub use facts::{HealthFacts, site_health};
 pub use grid::{GridCell, GridRow, HealthGrid};
+pub use sentences::reachable_again;
 pub use serving::{DeployScope, NotServing, site_addresses};
 pub use sites::{HostAnswer, HostAnswers, SiteStatus, VisitorResults, split_url};
 pub use state::HealthState;

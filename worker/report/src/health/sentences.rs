@@ -21,6 +21,11 @@ use crate::report::node_list::{node_list, with_verb};
 
 const MOST_WAITING: usize = 5;
 
+/// The end of an alert about a node.
+pub fn reachable_again(node: &str) -> String {
+    format!("{node} is reachable again.")
+}
+
 /// One fault with all nodes that have it.
 pub(super) struct SharedFault<'a> {
     pub(super) item: HealthItem<'a>,
@@ -192,7 +197,7 @@ impl<'a> SharedFault<'a> {
     pub(super) fn recovery(&self) -> Text {
         let nodes = self.nodes();
         match self.item {
-            Turn(_) | Node(_) => format!("{nodes} is reachable again.").into(),
+            Turn(_) | Node(_) => reachable_again(&nodes).into(),
             Vitals(_) => format!("{nodes} reports its disks and services again.").into(),
             Disk(_, disk) => Text::fill(
                 &format!("{nodes}: the disk {{}} has room again."),

@@ -361,9 +361,9 @@ impl AnnouncedAlert {
 
     /// As urgent as the alert was: an operator whom it woke must learn that it is over.
     fn resolved(&self, alerts: &Alerts, poll: &ClusterPoll<'_>) -> Announcement {
-        let recovery = self.entry_in(&alerts.recoveries);
         let message = wording::resolved(
-            recovery.unwrap_or(&self.headline),
+            self.entry_in(&alerts.recoveries).map(String::as_str),
+            &self.headline,
             poll.now.duration_since(self.since),
         );
         self.announcement(NotificationChange::Resolved, &message, poll)

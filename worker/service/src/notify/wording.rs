@@ -37,9 +37,13 @@ pub(super) fn reminder(
     message
 }
 
-pub(super) fn resolved(headline: &str, age: SignedDuration) -> Message {
-    Message::new(Level::Fine, format!("Resolved: {headline}"))
-        .about(format!("The alert was open for {}.", length(age)))
+/// Without a `recovery` it quotes the alert's `headline`, which must not read as the present.
+pub(super) fn resolved(recovery: Option<&str>, headline: &str, age: SignedDuration) -> Message {
+    let headline = match recovery {
+        Some(recovery) => format!("Resolved: {recovery}"),
+        None => format!("Resolved (was: {}).", headline.trim_end_matches('.')),
+    };
+    Message::new(Level::Fine, headline).about(format!("The alert was open for {}.", length(age)))
 }
 
 pub(super) fn report_message(report: &Report, change: NotificationChange) -> Message {

@@ -1,9 +1,10 @@
 //! Finds a cluster's alerts, and which of them only follow from another.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::ids::ClusterName;
-use windlass_report::report::alert::{AlertKind, Alerts};
+use windlass_report::health::reachable_again;
+use windlass_report::report::alert::{AlertKey, AlertKind, Alerts};
 
 use super::known::KnownCluster;
 use super::{of_nodes, of_reports, of_services};
@@ -37,15 +38,29 @@ impl ClusterOverview {
         open.extend(of_services::alerts(&known, &open));
         open.extend(unhealthy);
         open.sort_by_key(|alert| alert.key.kind.rank());
-        let recoveries = tracker.map(|tracker| tracker.recoveries.clone());
         let alerts = Alerts {
             open,
             unknown: unknown(&known),
             silent_parts: of_services::silent_nodes(&known),
-            recoveries: recoveries.unwrap_or_default(),
+            recoveries: recoveries(&known),
         };
         Self { known, alerts }
     }
+}
+
+/// The tracker does not know the alerts from before the worker's start, which often was a reboot.
+fn recoveries(known: &KnownCluster) -> BTreeMap<AlertKey, String> {
+    let Some(health) = &known.details.health else {
+        return BTreeMap::new();
+    };
+    let (observed, mut recoveries) = (&health.facts.observed, health.tracker.recoveries.clone());
+    for node in observed.nodes.keys() {
+        if observed.state(node).is_some() {
+            let recovery = recoveries.entry(AlertKind::NodeAway.about(node.as_str()));
+            recovery.or_insert_with(|| reachable_again(node.as_str()));
+        }
+    }
+    recoveries
 }
 
 fn unknown(known: &KnownCluster) -> BTreeSet<AlertKind> {

@@ -406,9 +406,8 @@ fn single_points_add_a_line_and_change_no_verdict() {
     assert_eq!(status.verdict, StatusVerdict::Fine);
 }
 
-#[test]
-fn a_rollback_that_left_a_node_empty_comes_before_the_outage() {
-    let mut known = refused(checked_ago(1), plan::DRIFT, "push");
+fn rolled_back(known: KnownCluster) -> KnownCluster {
+    let mut known = refused(known, plan::DRIFT, "push");
     let failure = RollFailure {
         node: vps1(),
         step: "gates".to_owned(),
@@ -423,6 +422,41 @@ fn a_rollback_that_left_a_node_empty_comes_before_the_outage() {
         nodes: vec![vps1()],
         kept: Vec::new(),
     };
+    known
+}
+
+#[test]
+fn a_lost_node_comes_before_an_earlier_rollback() {
+    for checks in [1, 3] {
+        let mut known = rolled_back(known(&[(SurveyFault::Away(vps1()), 10, checks)]));
+        let first = |known: &KnownCluster| {
+            let overview = ClusterOverview::new(known.clone());
+            headline(&overview).message.headline.plain()
+        };
+        assert!(first(&known).contains("unreachable"), "{}", first(&known));
+        known.latest.as_mut().unwrap().ended = Timestamp::now() + SignedDuration::from_secs(1);
+        assert!(first(&known).contains("olled back"), "{}", first(&known));
+    }
+}
+
+#[test]
+fn a_worker_that_has_restarted_knows_that_a_node_is_back() {
+    let mut known = known(&[(SurveyFault::Away(vps1()), 10, 3)]);
+    let recovery = |known: &KnownCluster| {
+        let mut alerts = ClusterOverview::new(known.clone()).alerts;
+        alerts.recoveries.remove(&NodeAway.about("vps1"))
+    };
+    assert_eq!(recovery(&known), None);
+    let mut facts = known.nodes().unwrap().facts.clone();
+    let state = NodeObservation::State(Box::new(fixtures::state(None)));
+    facts.observed.nodes.insert(vps1(), state);
+    known.details.health = Some(checked(&facts, 1));
+    assert_eq!(recovery(&known).unwrap(), "vps1 is reachable again.");
+}
+
+#[test]
+fn a_rollback_that_left_a_node_empty_comes_before_the_outage() {
+    let mut known = rolled_back(checked_ago(1));
     let first = |known: &KnownCluster| {
         let mut overview = ClusterOverview::new(known.clone());
         let down = Message::new(Level::Trouble, "shop is DOWN.");

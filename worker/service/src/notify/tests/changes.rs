@@ -33,7 +33,10 @@ fn an_alert_opens_is_recalled_after_a_day_and_then_weekly_and_resolves() {
     }
     cluster.alerts.open.clear();
     let resolved = &cluster.poll()[0].notification;
-    assert_eq!(resolved.title, "[demo] Resolved: vps1 is still unwell.");
+    assert_eq!(
+        resolved.title,
+        "[demo] Resolved (was: vps1 is still unwell)."
+    );
     assert_eq!(resolved.text, "The alert was open for 15 days.");
     assert_eq!(cluster.changes(), "");
 }

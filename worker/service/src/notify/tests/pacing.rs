@@ -51,7 +51,7 @@ fn quiet_hours_pass_only_what_is_urgent_and_end_with_one_summary() {
     assert_eq!(paced.titles(), "[demo] Now urgent: www is unwell.");
     paced.cluster.pass(9 * 60 - 1);
     paced.cluster.alerts.open.clear();
-    assert_eq!(paced.titles(), "[demo] Resolved: www is unwell.");
+    assert_eq!(paced.titles(), "[demo] Resolved (was: www is unwell).");
     paced.cluster.pass(1);
     let [summary] = &paced.poll()[..] else {
         panic!("one summary")
@@ -59,7 +59,7 @@ fn quiet_hours_pass_only_what_is_urgent_and_end_with_one_summary() {
     assert_eq!(summary.title, "2 notifications were held back.");
     assert_eq!(
         summary.text,
-        "Mon 22:00 [demo] vps1 is unwell.\nTue 06:59 [demo] Resolved: vps1 is unwell."
+        "Mon 22:00 [demo] vps1 is unwell.\nTue 06:59 [demo] Resolved (was: vps1 is unwell)."
     );
     assert_eq!(paced.titles(), "");
 }
