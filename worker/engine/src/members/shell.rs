@@ -102,6 +102,19 @@ pub(crate) fn defers(commands: &[Command], component: &ComponentName) -> bool {
     commands.iter().any(|command| command.run == mark)
 }
 
+/// Removes the marks that these commands may leave for the component, if there are any.
+pub(crate) fn unmark(commands: &[Command], component: &ComponentName) -> Option<Command> {
+    let folder = mark_folder(component);
+    let marks = commands.iter().any(|command| command.run.contains(&folder));
+    let [apply, once] = [DueMark::Apply, DueMark::Once].map(|due| mark_file(component, due));
+    marks.then(|| Command {
+        component: component.clone(),
+        label: format!("cancel the deferred actions of {component}"),
+        run: format!("rm -f {apply} {once} {}\n", awaited_gates_file(component)),
+        timeout: STATE_SECONDS,
+    })
+}
+
 /// Stands in a turn for commands that cannot run yet: a later look finds the mark.
 pub fn later(component: &ComponentName, due: DueMark, label: String) -> Command {
     Command {

@@ -126,6 +126,23 @@ fn a_first_roll_only_brings_files_also_of_what_comes_after() {
 }
 
 #[test]
+fn a_rollback_leaves_nothing_due_of_a_new_component() {
+    let app = ReleaseComponent {
+        needs: vec!["db".parse().unwrap()],
+        ..component("app", &[])
+    };
+    let components = |_: &str| vec![member("db"), app.clone(), component("web", &[])];
+    let plan = fixture([None, Some("out"), None], components).plan();
+    let unmarked = |name: &str| {
+        let backward = turn(&plan, name).backward.iter();
+        let removals = backward.filter(|it| it.run.starts_with("rm ") && it.run.contains("/due-"));
+        Vec::from_iter(removals.map(|it| it.component.as_str()))
+    };
+    assert_eq!(unmarked("a"), ["db", "app"]);
+    assert_eq!(unmarked("b"), ["app"]);
+}
+
+#[test]
 fn a_restart_waits_where_no_majority_would_be_left() {
     let mut fixture = fixture(IN, |_| vec![member("db")]);
     let noted = br#"{"machines":{"c":{"at":"2026-01-01T00:00:00Z","value":{"took_part":true,"given_up":false}}}}"#;

@@ -22,6 +22,7 @@ use super::{
     FileChange, KnownGates, Plan, Skipped, Timing, Turn, cluster_wide, departing_nodes, guards,
     limits, member_gates, members, quarantine, remote_gates, retry, site_gates, soaks, takeover,
 };
+use crate::members::shell;
 use crate::observed::{DriftKind, NodeObservation, NodeState};
 
 /// What the plan does with one node.
@@ -43,6 +44,7 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
         member_gates::fit(input, &systems, &mut plan);
         remote_gates::fit(input, context, &mut plan);
         soaks::fit(context, &systems, &mut plan);
+        unmark_new_components(input, &mut plan);
         plan.sources.append(&mut sources(input, &plan));
         let held = input.observed.states().flat_map(|state| &state.current);
         let targets = input.bundle.releases.values().map(|release| &release.meta);
@@ -51,6 +53,20 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
         }
     }
     plan
+}
+
+/// A rollback removes a new component, so nothing of it may stay due.
+fn unmark_new_components(input: &Input<'_>, plan: &mut Plan) {
+    for (node, release) in &input.bundle.releases {
+        let (Some(turn), Some(state)) = (plan.turns.get_mut(node), input.observed.state(node))
+        else {
+            continue;
+        };
+        let names = release.meta.components.iter().map(|it| &it.name);
+        let new = names.filter(|name| state.component(name).is_none());
+        let commands = Vec::from_iter(new.filter_map(|name| shell::unmark(&turn.forward, name)));
+        turn.backward.extend(commands);
+    }
 }
 
 /// The plan with the gates that the releases have themselves.

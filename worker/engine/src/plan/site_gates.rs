@@ -368,6 +368,11 @@ pub(super) fn gate(component: &ComponentName, name: &str, node: &NodeName, probe
 }
 
 fn add(plan: &mut Plan, node: &NodeName, gate: Gate, site: &ServedSite<'_>, is_known: bool) {
+    // Such a probe must only keep passing, and before its first release a machine passes none.
+    let is_empty = |node: &NodeName| plan.turns.get(node).is_some_and(|turn| turn.base.is_none());
+    if is_known && gate.needs.iter().chain([node]).any(is_empty) {
+        return;
+    }
     let subject = gate.subject(node).to_owned();
     if plan.add_gate(node, gate, is_known) {
         plan.sources.insert(subject, site.sources.to_vec());
@@ -403,4 +408,35 @@ fn confirms_unjudged(plan: &Plan) -> bool {
         turn.awaited(plan)
             .any(|node| waves.get(node) > waves.get(edge))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::fixtures::{self, PlanFixture, bundle, node, release, state};
+
+    #[test]
+    fn an_empty_machine_gets_no_probe_that_would_fail_before_the_roll() {
+        let with = |name, text| release(name, text, &[("/etc/x", "x", text)], vec![], vec![]);
+        let states = vec![
+            ("a", state(Some(&with("a", "old")))),
+            ("b", state(Some(&with("b", "old")))),
+            ("new", state(None)),
+        ];
+        let releases = ["a", "b", "new"].map(|name| with(name, "new"));
+        let planned = PlanFixture::new(bundle("new", releases.to_vec()), states).plan();
+        for (edge, instance, is_known, is_added) in [
+            ("a", "b", true, true),
+            ("new", "a", true, false),
+            ("a", "new", true, false),
+            ("new", "a", false, true),
+        ] {
+            let (mut plan, mut probe) = (planned.clone(), fixtures::gate("site", "x"));
+            probe.needs.push(node(instance));
+            let site = ServedSite::default();
+            add(&mut plan, &node(edge), probe.clone(), &site, is_known);
+            let gates = &plan.turns[&node(edge)].gates;
+            assert_eq!(gates.contains(&probe), is_added, "{edge} to {instance}");
+        }
+    }
 }

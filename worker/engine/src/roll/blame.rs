@@ -54,9 +54,13 @@ pub(super) fn of_gate(
         return lines;
     }
     let changed = of_component(plan, gate, failure);
+    let edits_of = |node: &NodeName| match plan.turns.get(node) {
+        Some(turn) if has_edits(turn) => of_turn(plan, node),
+        _ => Vec::new(),
+    };
     if is_away(sources, seen) {
         // The service in front of the applications is down, or its port cannot be reached.
-        let causes = [changed, of_turn(plan, node), of_turn(plan, turn_of), lines];
+        let causes = [changed, edits_of(node), edits_of(turn_of), lines];
         let found = causes.into_iter().find(|causes| !causes.is_empty());
         return found.unwrap_or_default();
     }
@@ -77,7 +81,7 @@ pub(super) fn of_gate(
     // An application or a node in between may have broken it, not the gate's component.
     let is_site = sources.iter().any(|source| source.kind == SourceKind::Port);
     let in_turn = if is_site || turn_of != node {
-        of_turn(plan, turn_of)
+        edits_of(turn_of)
     } else {
         Vec::new()
     };
@@ -92,12 +96,7 @@ pub(super) fn of_gate(
 
 /// The causes of a failed action: what the turn changed of its component, the node's own file first.
 pub(super) fn of_action(plan: &Plan, failure: &RollFailure) -> Vec<Cause> {
-    // On an empty machine every file is new.
-    let Some(turn) = plan
-        .turns
-        .get(&failure.node)
-        .filter(|turn| turn.base.is_some())
-    else {
+    let Some(turn) = plan.turns.get(&failure.node).filter(|turn| has_edits(turn)) else {
         return Vec::new();
     };
     let failed: BTreeSet<&ComponentName> = turn
@@ -114,6 +113,11 @@ pub(super) fn of_action(plan: &Plan, failure: &RollFailure) -> Vec<Cause> {
     let node_file = format!("nodes/{}.yaml", failure.node);
     causes.sort_by_key(|cause| cause.at.file != node_file);
     shortened(named_first(causes, failure), MOST)
+}
+
+/// On an empty machine every file is new, so none is a likelier cause than another.
+fn has_edits(turn: &Turn) -> bool {
+    turn.base.is_some()
 }
 
 /// A site's port, as the probes of its instances have it.
@@ -141,7 +145,8 @@ fn find_gate<'p>(plan: &'p Plan, node: &NodeName, label: &str) -> Option<&'p Gat
 /// What the roll changed, on all nodes, of the component that has the gate.
 fn of_component(plan: &Plan, gate: Option<&Gate>, failure: &RollFailure) -> Vec<Cause> {
     let component = gate.map(|gate| &gate.component);
-    let changes = plan.turns.values().flat_map(|turn| &turn.changes);
+    let turns = plan.turns.values().filter(|turn| has_edits(turn));
+    let changes = turns.flat_map(|turn| &turn.changes);
     let changes = changes.filter(|change| Some(&change.component) == component);
     let causes = changed(changes.map(|change| (change, 0)), usize::MAX);
     shortened(named_first(causes, failure), MOST)

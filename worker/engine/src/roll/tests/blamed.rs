@@ -119,6 +119,20 @@ fn a_node_that_shut_itself_off_did_so_with_its_own_file_or_what_serves_nobody() 
 }
 
 #[test]
+fn a_first_release_blames_no_file_for_being_new() {
+    let mut plan = plan();
+    for turn in plan.turns.values_mut() {
+        turn.base = None;
+        turn.changes[0].because = vec![("stacks/cms/compose.yaml".to_owned(), "new".to_owned())];
+    }
+    for (turn_of, seen) in [("a", "refused"), ("a", "exit status 1"), ("b", "500")] {
+        let failure = RollFailure::new(&node("a"), "gates", "up", seen);
+        let causes = of_gate(&plan, &node(turn_of), TurnAction::Gates, &failure);
+        assert!(causes.is_empty(), "{seen}: {causes:?}");
+    }
+}
+
+#[test]
 fn the_stack_that_a_failed_action_names_comes_first() {
     let mut plan = plan();
     let turn = plan.turns.get_mut(&node("a")).unwrap();
