@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use windlass_model::reason::NO_ANSWER;
 use windlass_render::render::shell_quote;
 
 use super::error::ProbeError;
@@ -65,6 +66,10 @@ fn parse(line: &str, limit: Duration) -> Result<NodeResponse, ProbeError> {
     match line {
         "0 dialling" => Ok(NodeResponse::Connected),
         "124 dialling" => Err(ProbeError::TimedOut(limit)),
+        // The time ran out before the attempt began.
+        "124 " => Err(ProbeError::NotAttempted(format!(
+            "{NO_ANSWER}: the node was too busy to connect"
+        ))),
         "1 Connection refused" => Err(ProbeError::Refused),
         "1 No route to host" => Err(ProbeError::HostUnreachable),
         "1 Network is unreachable" => Err(ProbeError::NoRoute),

@@ -129,12 +129,16 @@ impl Comparison {
         self.policy.on_regression == OnRegression::Refuse
     }
 
-    /// For how long a regression that may recover is probed again before it counts.
-    pub fn recovery_time(&self, plan: &Plan) -> Duration {
-        let seconds = if self.refuses() {
-            RECOVERY_SECONDS
-        } else {
+    /// For how long regressions that may recover are probed again before they count. What a slow
+    /// node explains gets as long as a gate: a timeout, or a failure outside the turn's node.
+    pub fn recovery_time(&self, plan: &Plan, scope: &TurnScope, found: &[Regression]) -> Duration {
+        let may_be_slow = |it: &Regression| it.is_timeout || it.node != scope.node;
+        let seconds = if !self.refuses() {
             WARNING_SECONDS
+        } else if found.iter().any(may_be_slow) {
+            plan.timing.healthy_deadline
+        } else {
+            RECOVERY_SECONDS
         };
         Duration::from_secs(seconds.min(plan.timing.healthy_deadline).into())
     }
@@ -280,6 +284,10 @@ impl Comparison {
             }
         }
         found.retain(|regression| !self.accepts(regression));
+        for regression in &mut found {
+            let answer = regression.query.as_ref().and_then(now);
+            regression.is_timeout = answer.is_some_and(ProbeAnswer::is_timeout);
+        }
         found.sort_by(|one, other| (&one.id, &one.query).cmp(&(&other.id, &other.query)));
         found
     }
@@ -367,5 +375,32 @@ impl Behaviour {
         self.machines
             .get(node)
             .is_some_and(|facts| facts.checks.is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::fixtures::{PlanFixture, bundle, node};
+
+    #[test]
+    fn what_a_slow_node_explains_is_repeated_as_long_as_a_gate() {
+        use OnRegression::{Refuse, Warn};
+        let mut plan = PlanFixture::new(bundle("new", Vec::new()), Vec::new()).plan();
+        plan.timing.healthy_deadline = 120;
+        let scope = TurnScope::new(&plan, &node("c"), BTreeSet::new());
+        for (policy, on, why, wanted) in [
+            (Refuse, "c", "refused", 30),
+            (Refuse, "c", "no answer within 4 s", 120),
+            (Refuse, "a", "refused", 120),
+            (Warn, "a", "no answer within 4 s", 5),
+        ] {
+            let mut comparison = Comparison::default();
+            comparison.policy.on_regression = policy;
+            let mut found = Regression::on(&node(on), Kind::SiteBroken, "/", why);
+            found.is_timeout = ProbeAnswer::Failed(why.to_owned()).is_timeout();
+            let time = comparison.recovery_time(&plan, &scope, &[found]);
+            assert_eq!(time.as_secs(), wanted, "{on}: {why}");
+        }
     }
 }

@@ -18,6 +18,8 @@ pub struct Regression {
     /// `None` where the node itself reported it.
     pub query: Option<ProbeQuery>,
     sentence: String,
+    /// Its query got no answer in time.
+    pub(super) is_timeout: bool,
 }
 
 impl Regression {
@@ -35,6 +37,7 @@ impl Regression {
                 .filter(|c| !c.is_control())
                 .take(300)
                 .collect(),
+            is_timeout: false,
         }
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::{Digest, NodeName};
+use windlass_model::reason::GateFailure;
 
 use super::machine::MachineFacts;
 
@@ -78,6 +79,13 @@ pub enum ProbeAnswer {
     Granted,
     Denied,
     Failed(String),
+}
+
+impl ProbeAnswer {
+    /// Not for a dropped connection, which a firewall explains better than a slow node.
+    pub(super) fn is_timeout(&self) -> bool {
+        matches!(self, Self::Failed(why) if GateFailure::parse(why) == GateFailure::Unanswered)
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -26,7 +26,7 @@ impl RollState {
                 self.opened = true;
                 self.holder.clone_from(holder);
                 self.tokens.clone_from(tokens);
-                self.progress_at = entry.at;
+                (self.began, self.progress_at) = (entry.at, entry.at);
             }
             RollEvent::Cancelled => {
                 self.cancelled = true;

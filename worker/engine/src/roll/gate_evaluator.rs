@@ -1,9 +1,10 @@
 //! Judges gates by the results of their probes. A new gate must hold without a break, because a
 //! service that comes and goes is not up. A gate that held may fail for a moment, because a single
-//! probe can fail by chance.
+//! probe can fail by chance, and may time out for longer, because a slow node is not a broken one.
 
 use jiff::Timestamp;
 use windlass_model::gate::ProbeResult;
+use windlass_model::reason::GateFailure;
 use windlass_model::stored::ProbeView;
 
 use super::step::{Hold, HoldPurpose};
@@ -24,6 +25,10 @@ pub struct GateEvaluator {
     hold: Hold,
     started: Timestamp,
     gates: Vec<Record>,
+    /// Seconds for which a gate that held may time out.
+    patience: u32,
+    /// Some probe of this hold has timed out.
+    has_timeouts: bool,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -32,7 +37,15 @@ struct Record {
     good: Option<(Timestamp, Timestamp)>,
     /// The first bad result since the last good one.
     bad: Option<Timestamp>,
+    /// The bad results since the last good one.
+    failures: u32,
+    /// Of the last result.
+    failure: Option<GateFailure>,
+    /// The first of the wrong answers that have come in a row.
+    wrong: Option<Timestamp>,
     has_failed: bool,
+    /// It has held as long as it must, and has at most been slow since.
+    is_proven: bool,
     /// Of a login to a node behind a jump node.
     is_login: bool,
     seen: String,
@@ -60,6 +73,8 @@ impl GateEvaluator {
             hold,
             started: now,
             gates,
+            patience: 0,
+            has_timeouts: false,
         }
     }
 
@@ -73,6 +88,9 @@ impl GateEvaluator {
         else {
             return;
         };
+        if gate.failure == Some(GateFailure::Fatal) {
+            return;
+        }
         gate.seen.clone_from(&result.seen);
         let reconnects = result.ok && gate.awaits_login();
         if result.ok {
@@ -84,38 +102,56 @@ impl GateEvaluator {
             };
             let first = gate.good.map_or(since, |(first, _)| first);
             gate.good = Some((first, now));
-            gate.bad = None;
+            gate.forget_failures();
+            if let HoldPurpose::Must { hold, .. } = watched.purpose {
+                gate.is_proven |= gate.has_held(hold);
+            }
         } else {
-            gate.has_failed = true;
-            gate.good = None;
-            gate.bad.get_or_insert(now);
+            let failure = GateFailure::parse(&result.seen);
+            self.has_timeouts |= failure == GateFailure::Unanswered;
+            gate.note_failure(failure, now);
+            gate.is_proven &= gate.may_be_slow(self.has_timeouts);
         }
         if reconnects {
             for other in self.gates.iter_mut().filter(|it| !it.is_login) {
-                (other.bad, other.has_failed) = (None, false);
+                other.forget_failures();
+                other.has_failed = false;
             }
         }
     }
 
     pub fn verdict(&self, now: Timestamp) -> GateVerdict {
+        let failed_at = |index: usize, record: &Record| GateVerdict::Failed {
+            index,
+            seen: record.seen.clone(),
+        };
+        let mut records = self.gates.iter().enumerate();
+        if let Some((index, fatal)) = records.find(|(_, it)| it.failure == Some(GateFailure::Fatal))
+        {
+            return failed_at(index, fatal);
+        }
         let mut all = seconds(self.started, now) >= i64::from(self.hold.at_least);
         // Other gates may be probed through the node that is cut off. They must neither get the
         // blame, nor end the time that a tunnel has to reconnect.
         let is_cut_off = self.gates.iter().any(Record::awaits_login);
         for (index, (watched, record)) in self.hold.gates.iter().zip(&self.gates).enumerate() {
             let failed = match watched.purpose {
+                // The hold may outlast this deadline, while it waits for another gate.
+                HoldPurpose::Must { deadline, .. } if record.is_proven => {
+                    all &= record.good.is_some();
+                    self.is_late(record, deadline, now) && self.is_broken(record, 0, now)
+                }
                 HoldPurpose::Must { hold, deadline } => {
                     all &= record.has_held(hold);
                     self.is_late(record, deadline, now)
                 }
                 HoldPurpose::Keep { tolerance } => {
                     all &= record.good.is_some();
-                    record.is_broken(tolerance, now)
+                    self.is_broken(record, tolerance, now)
                 }
             };
             if failed && (record.is_login || !is_cut_off) {
-                let seen = record.seen.clone();
-                return GateVerdict::Failed { index, seen };
+                return failed_at(index, record);
             }
         }
         if all {
@@ -157,6 +193,15 @@ impl GateEvaluator {
         };
         seconds(self.started, began) > i64::from(deadline) + grace
     }
+
+    /// Of a gate that held. A probe that timed out is repeated, however long that takes.
+    fn is_broken(&self, record: &Record, tolerance: u32, now: Timestamp) -> bool {
+        let outlasts = |since: Option<Timestamp>, limit: u32| {
+            since.is_some_and(|since| seconds(since, now) > i64::from(limit))
+        };
+        let is_overdue = record.failures > 1 && outlasts(record.bad, self.patience.max(tolerance));
+        is_overdue || !record.may_be_slow(self.has_timeouts) && outlasts(record.wrong, tolerance)
+    }
 }
 
 impl Record {
@@ -169,9 +214,34 @@ impl Record {
         held.is_some_and(|held| held >= i64::from(hold))
     }
 
-    fn is_broken(&self, tolerance: u32, now: Timestamp) -> bool {
-        let broken = self.bad.map(|since| seconds(since, now));
-        broken.is_some_and(|broken| broken > i64::from(tolerance))
+    fn forget_failures(&mut self) {
+        (self.bad, self.wrong, self.failure, self.failures) = (None, None, None, 0);
+    }
+
+    fn note_failure(&mut self, failure: GateFailure, now: Timestamp) {
+        self.has_failed = true;
+        self.good = None;
+        self.bad.get_or_insert(now);
+        self.failures += 1;
+        self.failure = Some(failure);
+        self.wrong = (failure != GateFailure::Unanswered).then(|| self.wrong.unwrap_or(now));
+    }
+
+    /// Whether a slow node explains the last result. A proxy gives up on a slow backend too.
+    fn may_be_slow(&self, has_timeouts: bool) -> bool {
+        match self.failure {
+            Some(GateFailure::Unanswered) => true,
+            Some(GateFailure::BadGateway) => has_timeouts,
+            _ => false,
+        }
+    }
+}
+
+#[easy_ext::ext(GateEvaluatorExt)]
+impl GateEvaluator {
+    /// Lets a gate that held time out for so many seconds.
+    pub fn with_patience(self, patience: u32) -> GateEvaluator {
+        GateEvaluator { patience, ..self }
     }
 }
 
@@ -315,6 +385,66 @@ mod tests {
             evaluator.verdict(at(13)),
             GateVerdict::Failed { index: 0, .. }
         ));
+    }
+
+    /// Each result is its second, the gate's index, and what was seen. Returns the second and the
+    /// index of the first failure, with a patience of 60 seconds.
+    fn first_failure(purpose: HoldPurpose, results: &[(i64, usize, &str)]) -> Option<(i64, usize)> {
+        let at = |seconds| now() + SignedDuration::from_secs(seconds);
+        let mut both = hold(purpose);
+        both.gates
+            .extend(hold(HoldPurpose::Keep { tolerance: 5 }).gates);
+        let mut evaluator = GateEvaluator::new(both, at(0)).with_patience(60);
+        (0..300).find_map(|second| {
+            for (_, index, seen) in results.iter().filter(|(time, ..)| *time == second) {
+                let (ok, seen) = (*seen == "200", (*seen).to_owned());
+                evaluator.note(*index, &ProbeResult { ok, seen }, at(second), at(second));
+            }
+            match evaluator.verdict(at(second)) {
+                GateVerdict::Failed { index, .. } => Some((second, index)),
+                _ => None,
+            }
+        })
+    }
+
+    const SLOW: &str = "no answer within 4 s";
+    const CRASH: &str = "fatal: shop 2 crashed; cause: web exited with status 1";
+
+    #[test]
+    fn a_gate_that_held_may_time_out_for_longer_than_it_may_be_wrong() {
+        let check = |case: &str, results: &[(i64, usize, &str)], wanted| {
+            let found = first_failure(HoldPurpose::Keep { tolerance: 5 }, results);
+            assert_eq!(found, wanted, "{case}");
+        };
+        check("slow", &[(4, 0, SLOW), (9, 0, SLOW), (50, 0, "200")], None);
+        check("a slow repetition", &[(4, 0, SLOW), (99, 0, "200")], None);
+        check("silent", &[(4, 0, SLOW), (9, 0, SLOW)], Some((65, 0)));
+        check("then wrong", &[(4, 0, SLOW), (20, 0, "500")], Some((26, 0)));
+        let reset = [(1, 0, "refused"), (6, 0, SLOW), (30, 0, "200")];
+        check("wrong, then slow", &reset, None);
+        check("no backend", &[(1, 0, "503"), (2, 0, "503")], Some((7, 0)));
+        let behind_proxy = [(1, 0, "503"), (4, 1, SLOW), (30, 0, "200"), (30, 1, "200")];
+        check("a slow backend", &behind_proxy, None);
+        check("a crash", &[(1, 1, CRASH), (1, 1, "200")], Some((1, 1)));
+    }
+
+    #[test]
+    fn a_gate_that_has_held_survives_a_timeout_after_its_deadline() {
+        let check = |case: &str, results: &[(i64, usize, &str)], wanted| {
+            let (hold, deadline) = (0, 20);
+            let found = first_failure(HoldPurpose::Must { hold, deadline }, results);
+            assert_eq!(found, wanted, "{case}");
+        };
+        check(
+            "slow",
+            &[(1, 0, "200"), (30, 0, SLOW), (40, 0, "200")],
+            None,
+        );
+        let silent = [(1, 0, "200"), (30, 0, SLOW), (35, 0, SLOW)];
+        check("silent", &silent, Some((91, 0)));
+        check("wrong", &[(1, 0, "200"), (30, 0, "500")], Some((30, 0)));
+        check("it never held", &[(4, 0, SLOW)], Some((21, 0)));
+        check("a crash", &[(1, 0, "200"), (2, 0, CRASH)], Some((2, 0)));
     }
 
     #[test]

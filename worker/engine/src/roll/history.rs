@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use windlass_model::gate::subject;
+use windlass_model::reason::GateFailure;
 use windlass_model::snapshot::Snapshot;
 
 use super::event::TurnAction;
@@ -92,7 +93,9 @@ pub fn fails_alike(earlier: &Outcome, later: &Outcome) -> bool {
 /// The gate, or what the step printed without times and process numbers.
 fn symptom(failure: &RollFailure) -> String {
     let probing = [TurnAction::Before, TurnAction::Gates, TurnAction::Soak];
-    if probing.iter().any(|act| act.word() == failure.step) {
+    // One gate reports the crashes of all applications.
+    let is_explained = GateFailure::parse(&failure.message) == GateFailure::Fatal;
+    if !is_explained && probing.iter().any(|act| act.word() == failure.step) {
         return subject(&failure.what, &failure.node).to_owned();
     }
     failure.message.replace(|c: char| c.is_ascii_digit(), "")

@@ -25,7 +25,7 @@ mod tests;
 
 pub use attempt_status::attempt_status;
 pub use event::{AttemptStatus, Failing, JournalEntry, RollEvent, TurnAction};
-pub use next::{RollStateExt, next};
+pub use next::{RollStateExt, next, repeated};
 pub use state::{IllegalEvent, NodeRoll, RollState, TurnPhase};
 pub use step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds};
 pub use survey::Survey;

@@ -241,6 +241,13 @@ impl RollState {
             && !self.condemned.contains(name)
             && plan.turns.get(name).is_none_or(is_judged)
     }
+
+    /// From when on a crash counts against the release that the roll brings. `None` if the roll
+    /// restarts a clustered service, whose clients may then exit through no fault of their own.
+    pub fn crashes_count_from(&self, plan: &Plan) -> Option<Timestamp> {
+        let restarts_members = plan.turns.values().any(|turn| !turn.company.is_empty());
+        (!restarts_members).then_some(self.began)
+    }
 }
 
 /// First the nodes in the middle of their turn, then the confirmed ones, the last one first and one
@@ -352,6 +359,17 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
             .collect(),
         at_least,
     }
+}
+
+/// Probes once more the gates of a hold that has passed.
+pub fn repeated(mut hold: Hold) -> Hold {
+    hold.at_least = 0;
+    for watched in &mut hold.gates {
+        watched.purpose = HoldPurpose::Keep {
+            tolerance: TOLERANCE_SECONDS,
+        };
+    }
+    hold
 }
 
 /// A closed port's probe waits for silence. Where nothing depends on its result yet, it is left to

@@ -129,6 +129,7 @@ pub struct RollState {
     pub(super) confirmed: Vec<NodeName>,
     /// Nodes that go back whatever the policy says: their own gates failed after their turn.
     pub(super) condemned: BTreeSet<NodeName>,
+    pub(super) began: Timestamp,
     pub(super) progress_at: Timestamp,
 }
 
@@ -151,6 +152,7 @@ impl RollState {
             fenced: None,
             confirmed: Vec::new(),
             condemned: BTreeSet::new(),
+            began: at,
             progress_at: at,
         }
     }

@@ -16,6 +16,18 @@ pub enum CommandEnd {
 }
 
 impl CommandEnd {
+    /// Of a text that begins with it.
+    pub fn parse(text: &str) -> Option<Self> {
+        let start = text.split(':').next()?;
+        let number =
+            |(before, after): (&str, &str)| start.strip_prefix(before)?.strip_suffix(after);
+        let seconds = |form| number(form)?.parse::<u32>().ok();
+        let exit = number(EXIT).and_then(|status| status.parse().ok());
+        exit.map(Self::Exit)
+            .or_else(|| seconds(GATE_TIMEOUT).map(Self::GateTimeout))
+            .or_else(|| seconds(STEP_TIMEOUT).map(Self::StepTimeout))
+    }
+
     /// The text up to where a command's output begins; `None` if it quotes none.
     pub fn before_output(text: &str) -> Option<&str> {
         let ends = [EXIT, GATE_TIMEOUT, STEP_TIMEOUT]

@@ -135,3 +135,25 @@ fn remedies_for_secrets_read_back() {
         None
     );
 }
+
+#[test]
+fn a_timeout_is_told_from_a_wrong_answer() {
+    use GateFailure::{BadGateway, Fatal, Unanswered, Wrong};
+    for (seen, failure) in [
+        ("no answer within 4 s", Unanswered),
+        ("TLS: no answer within 5 s", Unanswered),
+        ("no end within 30 s: ", Unanswered),
+        ("exit status 75: web fails its health check", Unanswered),
+        ("vps1 cannot be reached: timed out", Unanswered),
+        ("503 Service Unavailable", BadGateway),
+        ("500", Wrong),
+        ("refused", Wrong),
+        ("the host cannot be reached", Wrong),
+        ("exit status 1: no answer", Wrong),
+        ("exit status 1: fatal: a; cause: b", Wrong),
+        ("fatal: not a git repository", Wrong),
+        ("fatal: shop 2 crashed; cause: no answer", Fatal),
+    ] {
+        assert_eq!(GateFailure::parse(seen), failure, "{seen}");
+    }
+}

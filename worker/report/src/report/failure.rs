@@ -5,7 +5,7 @@ use windlass_engine::regression::Regression;
 use windlass_engine::roll::TurnAction;
 use windlass_model::gate::subject;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::reason::ExplainedFailure;
+use windlass_model::reason::{ExplainedFailure, GateFailure};
 
 use super::message::{Step, Text};
 
@@ -47,9 +47,10 @@ pub fn reason(failure: &RollFailure) -> Text {
 }
 
 pub(crate) fn explained_action(failure: &RollFailure) -> Option<ExplainedFailure<'_>> {
-    let is_action = failure.step == TurnAction::Activate.word()
-        || failure.kind() == FailureKind::RolledBackItself;
-    ExplainedFailure::parse(&failure.message).filter(|_| is_action)
+    let may_explain = failure.step == TurnAction::Activate.word()
+        || failure.kind() == FailureKind::RolledBackItself
+        || GateFailure::parse(&failure.message) == GateFailure::Fatal;
+    ExplainedFailure::parse(&failure.message).filter(|_| may_explain)
 }
 
 /// "cms 2.0.0 crashed at start on vps1", if this message of a failed action explains itself.
@@ -157,6 +158,17 @@ mod tests {
             1
         );
         assert!(headline("a: exit status 1: printed; cause: c").is_none());
+    }
+
+    #[test]
+    fn only_a_fatal_gate_explains_itself() {
+        let told = |message: &str| {
+            let failure = RollFailure::new(&node("vps1"), "soak", "stacks: up on vps1", message);
+            failed(&failure).plain()
+        };
+        let crash = "cms 2 crashed after a healthy start on vps1";
+        assert_eq!(told(&format!("fatal: {crash}; cause: KeyError")), crash);
+        assert!(told("302 Found to a: b; cause: c").starts_with("the gate up failed"));
     }
 
     #[test]

@@ -12,13 +12,15 @@ use windlass_engine::regression::{
     Behaviour, BehaviourChecksExt as _, Comparison, ComparisonExt as _, ComparisonWarning,
     Regression, RollBaseline, RollBaselineExt as _, TurnScope,
 };
-use windlass_engine::roll::{Hold, RollEvent, RollStep, TurnAction};
+use windlass_engine::roll::{Hold, RollEvent, RollStep, TurnAction, repeated};
 use windlass_model::ids::NodeName;
 
 use super::executor::StepExecutor;
 
 /// So much earlier the owner's login is repeated, in order to end with the soak.
 const LOGIN_TIME: Duration = Duration::from_secs(3);
+/// Gates are probed again if the comparison ends so long after them.
+const STALE_AFTER: Duration = Duration::from_secs(5);
 const CONFIRMATIONS: u32 = 2;
 const CONFIRMATION_DELAY: Duration = Duration::from_secs(1);
 
@@ -97,9 +99,10 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
         let scope = TurnScope::new(&self.executor.plan, &hold.node, pending);
         // As late as possible without prolonging the soak: a service may take a while to listen.
         let delay = Duration::from_secs(hold.at_least.saturating_sub(1).into());
+        let again = repeated(hold.clone());
         let gates = async {
             match self.executor.watch_gates(hold).await {
-                done @ RollEvent::Done { .. } => Ok(done),
+                done @ RollEvent::Done { .. } => Ok((done, Instant::now())),
                 failed => Err(Box::new(failed)),
             }
         };
@@ -115,7 +118,11 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
             lockout.map(Box::new).map_or(Ok(()), Err)
         };
         match tokio::try_join!(gates, comparing, access) {
-            Ok((done, failure, ())) => failure.unwrap_or(done),
+            Ok((_, Some(failure), ())) => failure,
+            Ok(((_, passed_at), None, ())) if passed_at.elapsed() > STALE_AFTER => {
+                Box::pin(self.executor.watch_gates(again)).await
+            }
+            Ok(((done, _), None, ())) => done,
             Err(failed) => *failed,
         }
     }
@@ -206,9 +213,10 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
         before: &Behaviour,
         mut found: Vec<Regression>,
     ) -> Vec<Regression> {
-        let end = Instant::now() + comparison.recovery_time(&self.executor.plan);
-        let mut round = 0;
+        let began = Instant::now();
+        let (mut end, mut round) = (began, 0);
         loop {
+            end = end.max(began + comparison.recovery_time(&self.executor.plan, scope, &found));
             let may_recover = Instant::now() < end && found.iter().all(Regression::may_recover);
             if found.is_empty() || round >= CONFIRMATIONS && !may_recover {
                 break;

@@ -177,6 +177,7 @@ where
             bundle,
             tokens,
             clock,
+            crashes_count_from: None,
         }
     }
 }

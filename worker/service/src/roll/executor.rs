@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use windlass_adapters::ports::{CheckOutput, Fence, NodeError, NodeWriter, Prober};
 use windlass_engine::plan::Plan;
 use windlass_engine::roll::{AttemptStatus, Hold, RollEvent, RollStep, TurnAction, attempt_status};
@@ -32,6 +33,8 @@ pub(super) struct StepExecutor<N, P> {
     pub(super) fence: Fence,
     pub(super) tokens: BTreeMap<NodeName, String>,
     pub(super) clock: Clock,
+    /// `Run` sets it from the roll's state.
+    pub(super) crashes_count_from: Option<Timestamp>,
 }
 
 impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {

@@ -9,11 +9,11 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
+use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateEvaluatorExt as _, GateVerdict};
 use windlass_engine::roll::{Hold, HoldPurpose, RollEvent, TurnAction};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::reason::{CommandEnd, ProbeFailure};
+use windlass_model::reason::{CommandEnd, GateFailure, ProbeFailure};
 use windlass_model::stored::ProbeView;
 use windlass_report::report::log_excerpt::excerpt;
 
@@ -61,7 +61,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             };
             loops.spawn(Arc::clone(self).keep_probing(group, pace, permits, sender.clone()));
         }
-        let mut evaluator = GateEvaluator::new(hold, self.clock.now());
+        let patience = self.plan.timing.healthy_deadline;
+        let mut evaluator = GateEvaluator::new(hold, self.clock.now()).with_patience(patience);
         loop {
             match evaluator.verdict(self.clock.now()) {
                 GateVerdict::Pending => {}
@@ -98,7 +99,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         loop {
             let permit = permits.acquire().await;
             let began = self.clock.now();
-            let results = self.probes().probe_group(&group).await;
+            let results = self.probe_in_turn(&group).await;
             let ended = self.clock.now();
             drop((permit, place));
             let passed = results.iter().all(|(_, result)| result.ok);
@@ -113,6 +114,21 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             let took = ended.duration_since(began).unsigned_abs();
             place = pace.wait(passed, took).await;
         }
+    }
+
+    /// A command gets the roll's age and not its start, because the node's clock may differ.
+    async fn probe_in_turn(&self, group: &GateGroup) -> Vec<(usize, ProbeResult)> {
+        let probes = self.probes();
+        if let Some(start) = self.crashes_count_from
+            && let Some((index, gate)) = group.single()
+            && let ProbeView::Command { run, timeout } = ProbeView::of(&gate.probe)
+        {
+            let age = self.clock.now().duration_since(start).as_secs().max(0);
+            let run = format!("export WINDLASS_ROLL_SECONDS={age}; {run}");
+            let result = probes.probe_command(&group.node, &run, timeout).await;
+            return vec![(index, result)];
+        }
+        probes.probe_group(group).await
     }
 
     /// An open connection may outlive a change that lets no new one through.
@@ -158,7 +174,11 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             return RollEvent::Done { node, act };
         };
         let component = &watched.gate.component;
-        let log = self.logs(&watched.node, |name| name == component).await;
+        let log = match GateFailure::parse(&seen) {
+            // It quotes its own cause.
+            GateFailure::Fatal => Vec::new(),
+            _ => self.logs(&watched.node, |name| name == component).await,
+        };
         RollEvent::Failed {
             culprit: (watched.node != node).then(|| watched.node.clone()),
             what: watched.gate.label.clone(),
@@ -232,7 +252,11 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             },
             Ok((exit, output)) => {
                 let exit = exit.map_or(CommandEnd::GateTimeout(timeout), CommandEnd::Exit);
-                let seen = format!("{exit}: {}", last_line(&output));
+                let line = last_line(&output);
+                let seen = match GateFailure::parse(line) {
+                    GateFailure::Fatal => line.to_owned(),
+                    _ => format!("{exit}: {line}"),
+                };
                 ProbeResult { ok: false, seen }
             }
             Err(error) => ProbeResult {

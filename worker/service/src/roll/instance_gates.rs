@@ -7,6 +7,7 @@ use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{InstanceBatch, PortProbe};
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
+use windlass_model::reason::CommandEnd;
 use windlass_model::stored::{InstanceProbe, ProbeView};
 
 use super::jumped_gates::Probes;
@@ -126,7 +127,11 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         for batch in InstanceBatch::all(probes) {
             let script = batch.script();
             match self.nodes.run(from, &script, InstanceBatch::SECONDS).await {
-                Ok((_, output)) => results.extend(batch.results(&output)),
+                Ok((Some(_), output)) => results.extend(batch.results(&output)),
+                Ok((None, _)) => {
+                    let seen = CommandEnd::GateTimeout(InstanceBatch::SECONDS).to_string();
+                    results.extend(vec![ProbeResult { ok: false, seen }; batch.probes.len()]);
+                }
                 Err(error) => {
                     let seen = error.to_string();
                     results.extend(vec![ProbeResult { ok: false, seen }; batch.probes.len()]);

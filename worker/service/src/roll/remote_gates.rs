@@ -7,6 +7,7 @@ use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::PortProbe;
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
+use windlass_model::reason::CommandEnd;
 
 use super::jumped_gates::Probes;
 
@@ -57,7 +58,11 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
                 .run(from, &script, PortProbe::BATCH_SECONDS)
                 .await
             {
-                Ok((_, output)) => results.extend(PortProbe::results(batch, &output)),
+                Ok((Some(_), output)) => results.extend(PortProbe::results(batch, &output)),
+                Ok((None, _)) => {
+                    let seen = CommandEnd::GateTimeout(PortProbe::BATCH_SECONDS).to_string();
+                    results.extend(vec![ProbeResult { ok: false, seen }; batch.len()]);
+                }
                 Err(error) => {
                     let seen = error.to_string();
                     results.extend(vec![ProbeResult { ok: false, seen }; batch.len()]);

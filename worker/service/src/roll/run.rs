@@ -8,7 +8,7 @@ use tokio::task::{AbortHandle, Id, JoinError, JoinSet};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::roll::{
-    JournalEntry, RollEvent, RollState, RollStep, TurnAction, TurnPhase, next,
+    JournalEntry, RollEvent, RollState, RollStateExt as _, RollStep, TurnAction, TurnPhase, next,
 };
 use windlass_model::ids::NodeName;
 
@@ -74,7 +74,10 @@ where
         state: RollState,
         executor: StepExecutor<N, P>,
     ) -> Self {
-        let executor = Arc::new(executor);
+        let executor = Arc::new(StepExecutor {
+            crashes_count_from: state.crashes_count_from(&executor.plan),
+            ..executor
+        });
         Self {
             journal,
             signals,

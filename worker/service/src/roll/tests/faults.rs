@@ -73,6 +73,33 @@ async fn a_slow_command_that_failed_before_the_roll_does_not_count() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn after_its_turn_a_node_may_be_slow_but_must_not_crash() {
+    for (run, restarts_members, expected) in [
+        ("hang 4", false, None),
+        ("hang 99", false, Some("no end within 4 s: ")),
+        ("crash", false, Some("fatal: shop crashed; cause: it did")),
+        ("crash", true, None),
+    ] {
+        let world = RollFixture::new(None);
+        let mut plan = world.plan();
+        let turn = plan.turns.get_mut(&node("a")).unwrap();
+        turn.company
+            .extend(restarts_members.then(|| (node("c"), turn.gates[0].clone())));
+        turn.gates[0].probe = Probe::Command {
+            run: run.into(),
+            timeout: 4,
+        };
+        let outcome = world.roll_plan(plan).await.unwrap();
+        world.check_end(Some(&outcome), run);
+        let failure = match &outcome {
+            Outcome::RolledBack { failure, .. } => Some((&failure.node, failure.message.as_str())),
+            _ => None,
+        };
+        assert_eq!(failure, Some(&node("a")).zip(expected), "{run}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn with_stop_the_nodes_that_are_done_stay() {
     let mut world = RollFixture::new(Some("b"));
     world.on_failure = OnFailure::Stop;

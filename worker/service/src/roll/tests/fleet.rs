@@ -362,6 +362,20 @@ impl NodeWriter for Fleet {
         script: &str,
         limit: u32,
     ) -> Result<(Option<i32>, String), NodeError> {
+        let (variables, script) = script.split_once("; ").unwrap_or(("", script));
+        let count = |call: &str| self.log().iter().filter(|it| *it == call).count();
+        let has_b_begun = count("activate b") > 0;
+        if script == "crash" && has_b_begun && variables.contains("WINDLASS_ROLL_SECONDS=") {
+            return Ok((Some(1), "fatal: shop crashed; cause: it did\n".to_owned()));
+        }
+        if let Some(times) = script.strip_prefix("hang ")
+            && has_b_begun
+            && count("hang") < times.parse::<usize>().unwrap()
+        {
+            self.inside.lock().log.push("hang".to_owned());
+            sleep(Duration::from_secs(limit.into())).await;
+            return Ok((None, String::new()));
+        }
         let Some(seconds) = script.strip_prefix("! sleep ") else {
             return Ok((Some(0), String::new()));
         };
