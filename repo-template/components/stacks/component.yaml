@@ -237,6 +237,13 @@ gates:
     command: >-
       echo --local {{ stack.key }} | socat -t 5 - UNIX:/run/windlass-stacks.status 2>/dev/null | grep -q '^0 '
       || windlass-stacks status --local {{ stack.key }}
+  # A gate of its own, because the one above does not count in a roll that repairs its stack.
+  - when: definitions.stacks | length > 0
+    label: no new container has crashed
+    command: |
+      [ -n "${WINDLASS_ROLL_SECONDS-}" ] || exit 0
+      find /run/windlass-stacks.crashes -newermt "$WINDLASS_ROLL_SECONDS seconds ago" 2>/dev/null | grep -q . || exit 0
+      exec windlass-stacks judge-release "$WINDLASS_ROLL_SECONDS"
 
 watch:
   - each: stack in definitions.stacks

@@ -73,6 +73,7 @@ fn one_node_runs_a_stack_with_files_secrets_and_a_job() -> Result<()> {
     a_rollback_needs_no_registry(&platform)?;
     a_lost_swarm_is_deployed_again(&platform)?;
     a_new_machine_does_not_start_on_empty_volumes(&platform)?;
+    a_crash_after_a_healthy_start_fails_the_release(&platform)?;
 
     for path in ["stacks/shop", "sites"] {
         std::fs::remove_dir_all(cluster.checkout().join(path))?;
@@ -127,5 +128,30 @@ fn a_new_machine_does_not_start_on_empty_volumes(platform: &Platform) -> Result<
     refused.names(&["does not start on a new machine"]);
     task("moved", &[])?.ended(0);
     task("restart", &["web"])?.ended(0);
+    platform.serves("1")
+}
+
+fn a_crash_after_a_healthy_start_fails_the_release(platform: &Platform) -> Result<()> {
+    let (cluster, node) = (&platform.cluster, platform.home());
+    node.sh("systemctl start docker-registry")?;
+    let (usual, long) = ("min_healthy_time: 1s", "min_healthy_time: 30s");
+    cluster.replace("cluster.yaml", usual, long)?;
+    let commit = platform.retag("2")?;
+    cluster.push()?;
+    platform.until("the new container serves", || {
+        let page = platform.fetch("vps1", "shop", "/", &[]);
+        page.is_ok_and(|page| page == "2 on vps1")
+    })?;
+    // Swarm replaces it at once, so the other gates pass again.
+    node.sh("docker kill $(docker ps -qf label=windlass.service=web)")?;
+    let report = platform.outcome(&commit)?;
+    let text = report.text.split_whitespace().collect::<Vec<_>>().join(" ");
+    for expected in [
+        "Rolled back: shop 2 crashed after a healthy start on vps1.",
+        "exited with status 137",
+    ] {
+        ensure!(text.contains(expected), "{}", report.text);
+    }
+    cluster.replace("cluster.yaml", long, usual)?;
     platform.serves("1")
 }

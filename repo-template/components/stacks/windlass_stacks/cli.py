@@ -20,7 +20,7 @@ from .handover import addresses, drain, instances
 from .keep import keep, sharing
 from .move import move
 from .roll import deploy, manual, new_machine, pauses
-from .status import crashes, logs, queries, status
+from .status import crashes, logs, queries, release, status
 from .status.socket import serve as serve_status
 from .storage import consent
 from .swarm import jobs
@@ -40,6 +40,7 @@ def _parser() -> argparse.ArgumentParser:
     for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step", "await-edges"):
         verbs.add_parser(verb)
     verbs.add_parser("volumes")
+    verbs.add_parser("judge-release").add_argument("seconds", type=int, help="since the roll began")
     for verb in ("pause", "resume"):
         verbs.add_parser(verb).add_argument("ids", nargs="+", help="of Swarm services")
     of_service = ("logs", "exec", "restart", "stop", "job")
@@ -77,6 +78,8 @@ def _run(arguments: argparse.Namespace) -> int:
     match arguments.verb:
         case "status":
             return status.show(load(arguments.stack), arguments.local, lock.is_held())
+        case "judge-release":
+            return release.judge(load_all(), arguments.seconds)
         case "logs" if arguments.build is not None:
             print(logs.of_build(arguments.stack, arguments.build))
         case "logs" if arguments.failed:

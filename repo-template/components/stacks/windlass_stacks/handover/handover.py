@@ -76,8 +76,11 @@ def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
     standby.put(update.name, spec["Name"])
     services.apply(spec, None)
     trial = Trial(service, old, docker.call("GET", f"/services/{spec['Name']}"), bool(neighbours))
+    healthy_at = None
     try:
         _judge(trial)
+        # A crash while the old container drains must count.
+        healthy_at = time.time()
         trial.release()
         addresses.reload_proxies(neighbours)
         standby.put(update.name, old["Spec"]["Name"])
@@ -93,7 +96,7 @@ def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
             logs.keep(service, task, logs.read(service, task, tail=200), has_failed=False)
     finally:
         tidy(service, update.name, stacks)
-        crashes.settle(update.name, service.stack)
+        crashes.settle(update.name, service.stack, healthy_at)
 
 
 def _judge(trial: Trial) -> None:

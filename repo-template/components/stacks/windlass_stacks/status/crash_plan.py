@@ -90,6 +90,27 @@ def ongoing(crashes: list[Crash], now: float, verified: float = 0, running: Coll
     return ends if now - ends[-1].time < min(QUIET_ROUNDS * _period(ends), 3 * HOUR) else []
 
 
+@dataclass(frozen=True)
+class Release:
+    """What a service runs during a roll."""
+
+    roll_began: float
+    # When the service was last found healthy, and when the last of the databases and services that it needs was.
+    healthy: float
+    providers_healthy: float
+    # Those of its current specification.
+    tasks: Collection[str]
+
+
+def of_release(crashes: list[Crash], release: Release) -> Crash | None:
+    """The first crash that speaks against the release. A container that started before its database may give up on it."""
+    if release.healthy < release.roll_began:
+        return None
+    ends = (crash for crash in crashes if crash.kind is not Kind.MEMORY and crash.task in release.tasks)
+    late = (crash for crash in ends if crash.time > release.healthy)
+    return next((crash for crash in late if crash.time - crash.uptime >= release.providers_healthy), None)
+
+
 def _period(crashes: list[Crash]) -> float:
     return median_low(crash.uptime for crash in crashes[-10:]) + RESTART
 

@@ -71,9 +71,17 @@ def ran_out_of_memory(task: Json) -> bool:
     return bool(details and details["State"]["OOMKilled"]) or container in (records.get(OUT_OF_MEMORY, task["NodeID"]) or "")
 
 
-def settle(name: str, stack: str) -> None:
-    """On all nodes, the service's earlier crashes no longer count."""
-    records.put(VERIFIED, name, str(time.time()), stack)
+def settle(name: str, stack: str, moment: float | None = None) -> None:
+    """On all nodes, the service's crashes until that moment, by default now, no longer count."""
+    records.put(VERIFIED, name, str(moment or time.time()), stack)
+
+
+def verified(name: str) -> float:
+    return float(records.get(VERIFIED, name) or 0)
+
+
+def since(name: str, moment: float) -> list[Crash]:
+    return [crash for crash in _known().get(name, []) if crash.time > moment]
 
 
 def ongoing(name: str) -> list[Crash]:
@@ -84,5 +92,5 @@ def ongoing(name: str) -> list[Crash]:
     running = [container["Id"] for container in docker.find("containers/json", label=STACK)]
     # Without quorum, a crash cannot be told from one that a release has fixed.
     with suppress(StepError):
-        return crash_plan.ongoing(known, now, float(records.get(VERIFIED, name) or 0), running)
+        return crash_plan.ongoing(known, now, verified(name), running)
     return []

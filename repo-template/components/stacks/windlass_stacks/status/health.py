@@ -8,11 +8,13 @@ from ..definitions import Service, node, sites
 from ..port_plan import BYPASS_SOURCE
 from ..rendered import Site
 from ..swarm import verdicts
+from ..swarm.verdicts import Problem
 
 PROBE_SOURCE = "127.0.0.2"
 # Connections from that address and from BYPASS_SOURCE pass a port that is being drained.
 PROBE_SOURCES = "127.0.0.2/31"
 TIMEOUT = 5
+FAILS = "fails its health check"
 
 
 def sites_of(service: Service) -> list[Site]:
@@ -23,6 +25,13 @@ def problem(
     service: Service, node_name: str = "", while_drained: bool = False, host_ports: dict[int, int] | None = None
 ) -> str | None:
     """Why the instance on that node, by default this one, is not healthy. `host_ports` are those of a container on standby."""
+    found = probe(service, node_name, while_drained, host_ports)
+    return found.detail if found else None
+
+
+def probe(
+    service: Service, node_name: str = "", while_drained: bool = False, host_ports: dict[int, int] | None = None
+) -> Problem | None:
     source = (PROBE_SOURCE, 0) if while_drained else None
     for site in sites_of(service):
         address = site.servers.get(node_name) if node_name not in ("", node().name) else "127.0.0.1"
@@ -34,11 +43,12 @@ def problem(
             elif site.port in host_ports:
                 status = _get(replace(site, port=host_ports[site.port]), address, (BYPASS_SOURCE, 0))
             else:
-                return f"does not publish port {site.port}"
+                return Problem(FAILS, f"does not publish port {site.port}")
         except (OSError, http.client.HTTPException) as error:
-            return f"does not answer {site.path} on port {site.port} ({error})"
+            detail = f"does not answer {site.path} on port {site.port} ({error})"
+            return Problem(FAILS, detail, is_timeout=isinstance(error, TimeoutError))
         if not verdicts.is_accepted(status, site.status):
-            return f"answers {site.path} with {status}"
+            return Problem(FAILS, f"answers {site.path} with {status}")
     return None
 
 

@@ -52,7 +52,8 @@ def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
             version = ELSEWHERE
     except DockerError as error:
         problems = [Problem("Docker cannot be queried", str(error))]
-    return verdicts.exit_status(problems), verdicts.status_line(version, problems)
+    code = verdicts.gate_status(problems) if only_local else verdicts.exit_status(problems)
+    return code, verdicts.status_line(version, problems)
 
 
 def _runs_only_elsewhere(stack: Stack) -> bool:
@@ -92,8 +93,7 @@ def _crashes(service: Service) -> Problem | None:
 
 def _problem(service: Service) -> Problem | None:
     if service.kind == "published" and (found := instances.containers(service)):
-        answer = health.problem(service)
-        return Problem("fails its health check", answer or "") if answer or "(unhealthy)" in found[0]["Status"] else None
+        return health.probe(service) or (Problem(health.FAILS) if "(unhealthy)" in found[0]["Status"] else None)
     existing = services.deployed(service.swarm_name(node().name))
     if not existing:
         return Problem("is not deployed")

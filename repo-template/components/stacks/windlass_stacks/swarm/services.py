@@ -131,7 +131,7 @@ def wanted(service: Service, existing: Json) -> int:
     return int(mode["Replicated"]["Replicas"]) if "Replicated" in mode else len({*service.nodes} & {*ready_nodes().values()})
 
 
-def failure(service: Service, task: Json | None, reason: str) -> StepError:
+def failure(service: Service, task: Json | None, reason: str, was_healthy: bool = False) -> StepError:
     """Also keeps the task's log, which a rollback may delete."""
     task = task or {"Status": {"State": "pending"}}
     log = logs.read(service, task)
@@ -144,7 +144,7 @@ def failure(service: Service, task: Json | None, reason: str) -> StepError:
         reason += " (use an image for this node's processor, or begin the script with `#!`)"
     cause = f"{service.name} ({short_image(service.compose.image)}) {logs.shown(service, reason)}"
     return ContainerError(
-        verdicts.headline(service, task, is_out_of_memory, ready_nodes().get(task.get("NodeID", ""), "")),
+        verdicts.headline(service, task, is_out_of_memory, ready_nodes().get(task.get("NodeID", ""), ""), was_healthy),
         verdicts.quoting(cause, log.first_error),
         f"windlass run stacks logs {service.stack} {service.name} -- --failed",
         log.texts(),

@@ -13,6 +13,8 @@ from .spec import HELD, MOVING, PAUSED, STACK, data_marker, is_stopped
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 # The exit status after SIGKILL. Docker does not always notice that the kernel sent it for lack of memory.
 KILLED = 137
+# The exit status with which a gate reports a timeout.
+TIMED_OUT = 75
 # What the kernel reports for a program of another processor.
 WRONG_FORMAT = "exec format error"
 # Seconds for which a container that nothing can probe must stay up.
@@ -149,10 +151,13 @@ def quoting(reason: str, line: str) -> str:
     return f"{reason}: {line}" if line else reason
 
 
-def headline(service: Service, task: Json, is_out_of_memory: bool, node_name: str) -> str:
+def headline(service: Service, task: Json, is_out_of_memory: bool, node_name: str, was_healthy: bool = False) -> str:
     if service.kind in ("job", "scheduled"):
         verb = "timed out" if has_started(task) else "failed"
         event = f"{'ran out of memory' if is_out_of_memory else verb} in its job {service.name}"
+    elif was_healthy:
+        verb = "failed its health check" if "unhealthy" in task["Status"].get("Err", "") else "crashed"
+        event = f"{'ran out of memory' if is_out_of_memory else verb} after a healthy start"
     elif is_out_of_memory:
         event = "ran out of memory at start"
     elif _has_exited(task):
@@ -173,10 +178,17 @@ class Problem:
     node_id: str = ""
     # It has repeated itself so often that its alert need not wait.
     is_lasting: bool = False
+    # A slow node explains it as well as a broken service.
+    is_timeout: bool = False
 
 
 def exit_status(problems: list[Problem]) -> int:
     return max((2 if problem.is_lasting else 1 for problem in problems), default=0)
+
+
+def gate_status(problems: list[Problem]) -> int:
+    """A roll waits longer for a gate that has timed out."""
+    return TIMED_OUT if problems and all(problem.is_timeout for problem in problems) else exit_status(problems)
 
 
 def status_line(version: str, problems: list[Problem]) -> str:
