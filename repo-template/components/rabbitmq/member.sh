@@ -43,9 +43,12 @@ share_password() {
     install -m 0640 -g windlass $password /etc/windlass/broker-password
 }
 
+# RabbitMQ 4 reads a password only if the command has exactly two arguments. With an option, it hangs.
+give_password() { rabbitmqctl "$1" windlass <$password >/dev/null; }
+
 set_password() {
     if cmp -s $password /etc/windlass/broker-password; then return; fi
-    rabbitmqctl --quiet change_password windlass <$password
+    give_password change_password
     share_password
 }
 
@@ -61,7 +64,7 @@ bootstrap)
     start_empty "$(random 32)"
     rabbitmqctl --quiet delete_user guest
     rabbitmqctl --quiet add_vhost windlass
-    rabbitmqctl --quiet add_user windlass <$password
+    give_password add_user
     rabbitmqctl --quiet set_permissions --vhost windlass windlass '^windlass[.]' '^windlass[.]' '^windlass[.]'
     become_member "$(random 8)"
     ;;

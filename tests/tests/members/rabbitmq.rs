@@ -4,7 +4,7 @@ use anyhow::Result;
 use windlass_tests::cluster::{Cluster, bare};
 use windlass_tests::lab::{Disk, Lab, LabSpec, Node};
 
-use super::fixture::{THREE, add, connect, give, status_says};
+use super::fixture::{THREE, add, connect, give, roll, status_says};
 use super::lifecycle::{self, Setting, System};
 
 /// Reading acknowledges nothing, so the messages return to the queue.
@@ -78,6 +78,16 @@ fn a_member_that_starts_before_the_mesh_rejoins(lab: &Lab, cluster: &Cluster) ->
     status_says(cluster, "rabbitmq is up on vps1, vps2 and vps3.").map(drop)
 }
 
+fn the_password_is_renewed(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let password = || lab.node("vps1").sh("cat /etc/windlass/broker-password");
+    let before = password()?;
+    let renew = ["secret", "renew", "rabbitmq_password"];
+    cluster.says(&renew)?.ended(0);
+    roll(cluster, "Renew the password")?.ended(0);
+    assert_ne!(password()?, before);
+    lab.node("vps1").sh(RABBITMQ.prepare).map(drop)
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn lifecycle() -> Result<()> {
@@ -89,5 +99,6 @@ fn lifecycle() -> Result<()> {
         assert_eq!(replicas.matches("rabbit@").count(), 3, "{replicas}");
         assert!(!replicas.contains("badrpc"), "{replicas}");
     }
+    the_password_is_renewed(&lab, &cluster)?;
     a_member_that_starts_before_the_mesh_rejoins(&lab, &cluster)
 }
