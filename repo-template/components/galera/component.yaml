@@ -162,7 +162,7 @@ files:
     path: /etc/systemd/system/mariadb.service.d/windlass-only-member.conf
     content: |
       [Service]
-      ExecStartPre=-+/bin/sh /usr/local/lib/windlass/galera/only-member.sh
+      ExecStartPre=-+/bin/sh /usr/local/lib/windlass/galera/only-member.sh /run {{ "only-node" if nodes | length == 1 else "among-nodes" }}
       EnvironmentFile=-/run/windlass-galera.env
       ExecStartPost=+/bin/rm -f /run/windlass-galera.env
       ExecStopPost=+/bin/rm -f /run/windlass-galera.env

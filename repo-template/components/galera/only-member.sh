@@ -1,12 +1,17 @@
 #!/bin/sh
+# only-member.sh RUN_FOLDER only-node|among-nodes
 # Lets a cluster's only member start without Windlass. It would otherwise wait for others, and fail.
 set -eu
-# Not at boot: another node may have replaced it meanwhile, which only Windlass knows.
-[ -e /run/windlass-galera.clean-stop ] || exit 0
 data=$(HOME=/nonexistent my_print_defaults --mysqld | sed -nE 's/^--(loose[-_])?data(d(ir?)?)?=//Ip' | tail -n 1)
-saved=${data:-/var/lib/mysql}/grastate.dat
+saved() { grep -qs "^$1" "${data:-/var/lib/mysql}/grastate.dat"; }
 
-# Only with valid data, after a clean stop as the last member. An empty disk must not become a new cluster.
-if grep -qs '^safe_to_bootstrap: 1' "$saved" && grep -q '^seqno: *[0-9]' "$saved"; then
-    echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >/run/windlass-galera.env
+# Galera clears this flag as soon as a second member appears, so it also holds after a rollback of that growth.
+saved 'safe_to_bootstrap: 1' || exit 0
+# The flag is also set on an empty disk, which must not become a new cluster. Its ID is all zeros.
+saved 'uuid: *[0-]*[1-9a-f]' || exit 0
+
+# While this node was off, another node may have replaced it, which only Windlass knows. So that takes a clean stop in this boot.
+if [ "$2" != only-node ]; then
+    [ -e "$1/windlass-galera.clean-stop" ] && saved 'seqno: *[0-9]' || exit 0
 fi
+echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$1/windlass-galera.env"

@@ -34,6 +34,11 @@ finish() {
 }
 
 join_the_others() {
+    # Others have gone on, so only-member.sh must not bootstrap from this data, now or after a reboot.
+    if grep -qs '^safe_to_bootstrap: 1' "$saved"; then
+        sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 0/' "$saved"
+        sync "$saved" "$data"
+    fi
     start_and_catch_up
     if /usr/local/sbin/windlass-galera needs-restart; then
         systemctl stop mariadb
@@ -49,8 +54,6 @@ if [ "$(systemctl is-active mariadb)" = activating ]; then systemctl kill --sign
 systemctl stop mariadb
 # It starts again with MariaDB, from this release's files.
 systemctl stop windlass-galera-guard
-# Here Windlass decides whether it bootstraps, not only-member.sh.
-rm -f /run/windlass-galera.clean-stop
 systemctl reset-failed mariadb 2>/dev/null || true
 # This reloads the units once. Enabling the SysV script too would reload them twice more.
 SYSTEMCTL_SKIP_SYSV=1 systemctl enable --quiet mariadb

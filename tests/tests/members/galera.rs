@@ -8,8 +8,8 @@ use windlass_tests::cluster::{Cluster, Said, Worker};
 use windlass_tests::lab::{Lab, Node, wait_until};
 
 use super::fixture::{
-    PATIENCE, THREE, bare, connect, give, lab, logs, members_lab, roll, runs, status_says, step,
-    take,
+    PATIENCE, THREE, add, bare, connect, give, lab, logs, members_lab, roll, runs, stack_lab,
+    status_says, step, take,
 };
 use super::lifecycle::{self, Setting, System};
 
@@ -444,6 +444,28 @@ fn transfers_end_only_when_they_stall_and_work_between_releases() -> Result<()> 
     Ok(())
 }
 
+/// No worker runs. PostgreSQL and its etcd share the machine, because they must do the same.
+#[test]
+#[ignore = "lab: needs root"]
+fn a_single_node_starts_its_databases_at_boot() -> Result<()> {
+    let lab = stack_lab(&["vps1"])?;
+    let (cluster, only) = (defined_on(&lab, &["vps1"])?, lab.node("vps1"));
+    add(&cluster, &["postgresql", "db-proxy"])?;
+    give(&cluster, "postgresql", &["vps1"])?;
+    cluster.says(&["secret", "make"])?.ended(0);
+    roll(&cluster, "Add the databases")?.ended(0);
+    step(only, "create_boots")?;
+    let id = || sql(only, r#"SHOW STATUS LIKE "wsrep_cluster_state_uuid""#);
+    let before = id()?;
+    only.restart()?;
+    step(only, "count_boot 1")?;
+    only.kill()?;
+    only.start()?;
+    step(only, "count_boot 2")?;
+    assert_eq!(id()?, before);
+    status_says(&cluster, "galera is up on vps1.").map(drop)
+}
+
 #[test]
 #[ignore = "lab: needs root"]
 fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
@@ -456,18 +478,7 @@ fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
     cluster
         .says(&["status"])?
         .names(&["galera stays stopped on vps1", "systemctl restart mariadb"]);
-    // Not without its data, not if another member may have gone on, and not after a reboot.
-    for (fault, file) in [
-        ("rm", "grastate.dat"),
-        ("sed -i /^safe/s/1/0/", "grastate.dat"),
-        ("rm", "/run/windlass-galera.clean-stop"),
-    ] {
-        only.sh(&format!(
-            "set -e; cd /var/lib/mysql; cp -p {file} /root/saved; {fault} {file}
-             sh /usr/local/lib/windlass/galera/only-member.sh
-             test ! -e /run/windlass-galera.env; cp -p /root/saved {file}"
-        ))?;
-    }
+    only.sh("systemctl cat mariadb | grep among-nodes")?;
     only.sh("systemctl start mariadb || { journalctl -n 60 -u mariadb >&2; false; }")?;
     assert_eq!(id()?, before);
     status_says(&cluster, "galera is up on vps1.")?;
@@ -484,6 +495,10 @@ fn the_only_member_starts_unaided_until_another_joins() -> Result<()> {
         .names(&["vps2 joined"]);
     assert_eq!(run()?, first);
     assert!(!only.sh("systemctl show mariadb")?.contains("only-member"));
+    // As after a rollback to the release in which it was the only node.
+    let script = cluster.checkout().join("components/galera/only-member.sh");
+    std::fs::copy(script, only.root().join("root/only-member.sh"))?;
+    only.sh("sh /root/only-member.sh /root only-node && test ! -e /root/windlass-galera.env")?;
 
     // Of two members, the other one keeps the quorum.
     step(only, "use_up_temporary_inodes")?;

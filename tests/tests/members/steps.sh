@@ -89,3 +89,25 @@ release_upgrade_is_refused() {
     release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
     WINDLASS_TASK=upgrades.release windlass-upgrade release "$release" next 2>&1 | grep 'GlusterFS peers would reject'
 }
+
+postgres() { timeout 60 windlass-postgresql psql -XAtqc "$1"; }
+
+create_boots() {
+    sql 'CREATE DATABASE shop; CREATE TABLE shop.boots (id INT PRIMARY KEY); INSERT INTO shop.boots VALUES (0)'
+    postgres 'CREATE TABLE boots (id INT PRIMARY KEY); INSERT INTO boots VALUES (0)'
+}
+
+# Without root, as dns-failover asks.
+proxy_has_both() {
+    [ "$(echo 'show stat -1 2 -1' | runuser -u nobody socat - UNIX:/run/windlass-db-proxy/stats | grep -c ,UP,)" = 3 ]
+}
+
+# count_boot NUMBER: both databases accept writes, and have the rows of all earlier boots.
+count_boot() {
+    synced
+    eventually postgres "INSERT INTO boots VALUES ($1)"
+    sql "INSERT INTO shop.boots VALUES ($1)"
+    counts="$(sql 'SELECT COUNT(*) - 1 FROM shop.boots') $(postgres 'SELECT COUNT(*) - 1 FROM boots')"
+    [ "$counts" = "$1 $1" ] || fail "rows are missing: $counts"
+    eventually proxy_has_both
+}
