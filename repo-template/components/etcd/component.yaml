@@ -76,7 +76,27 @@ apply:
     run: sh member.sh restart
     timeout: 3m
 
+watch:
+  - label: all members have the same keys
+    when: members | length > 1
+    impact: The members of PostgreSQL may disagree about their primary, which can block writes or a failover.
+    advice: windlass run etcd repair
+    # A command brings only the scripts that it names.
+    command: "sh diverged.sh  # runs compare.sh"
+
 tasks:
+  repair:
+    description: Gives all members the same keys, if they have diverged.
+    args:
+      from: { description: "The member whose keys count. Default: one that names PostgreSQL's running primary.", type: text, example: vps1 }
+    input:
+      plan: |
+        sh repair-plan.sh "$from"{% for member in members %} {{ member.name }}={{ member.addresses[vars.network] | default(value="127.0.0.1") }}{% endfor %}  # runs compare.sh
+      # It also runs before each preview, which needs no input.
+      run: "case $WINDLASS_STEP in preview-*) ;; *) sh repair.sh ;; esac  # runs member.sh"
+    prepare: &repair "sh repair.sh  # runs member.sh and compare.sh"
+    confirm: All members restart, and etcd tolerates no failure until the last has rejoined.
+    run: *repair
   erase-preview:
     description: Reports whether a resync would keep a copy of this member's data.
     on_each: true

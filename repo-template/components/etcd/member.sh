@@ -109,30 +109,39 @@ promote() { # ENDPOINT ID
 
 minor_version() { sed -n 's/.* 3\.\([0-9]*\)\.[0-9].*/\1/p' | sort -n | head -n 1; }
 
+# After a crash, a forced start drops log entries that are already applied, so a member that replayed the log would get
+# other keys. A restart forgets the log up to the last snapshot, and new members then copy the keys instead.
+forget_log() { # SETTING…: for the first of its two starts
+    start ETCD_SNAPSHOT_COUNT=1 "$@"
+    # Its keys may be stale, and elect a PostgreSQL member that lacks commits. This tells the others not to rewind.
+    patiently "etcd does not start" windlass-etcdctl put /windlass/postgresql/etcd-override "$(cat /proc/sys/kernel/random/uuid)"
+    start
+    patiently "etcd does not start" windlass-etcdctl get health
+    rm -f $data/forced
+}
+
 bootstrap() {
     # etcd's own cluster ID cannot be read while it is stopped, and survives a manual override.
     id=$(cat /proc/sys/kernel/random/uuid)
     if [ -s $data/id ] && [ -d $data/member/wal ]; then
         [ -n "${WINDLASS_GIVEN_UP:-}" ] || { restart; return; }
         # This keeps the keys and removes the other members. These stop as soon as they reach this one.
-        start ETCD_FORCE_NEW_CLUSTER=true ETCD_SNAPSHOT_COUNT=1
-        # Its keys may be stale, and elect a PostgreSQL member that lacks commits. This tells the others not to rewind.
-        patiently "etcd does not start" windlass-etcdctl put /windlass/postgresql/etcd-override "$id"
-        # After a crash, the forced start drops log entries that are already applied, so a member that replayed the log
-        # would get other keys. A restart forgets the log up to the last snapshot, and new members copy the keys instead.
-        start
+        save forced yes
+        forget_log ETCD_FORCE_NEW_CLUSTER=true
     else
         put_data_aside
         mark_unfinished
         start ETCD_INITIAL_CLUSTER_STATE=new "ETCD_INITIAL_CLUSTER_TOKEN=$id"
+        patiently "etcd does not start" windlass-etcdctl get health
     fi
-    patiently "etcd does not start" windlass-etcdctl get health
     follow_address
     save id "$id"
     rm -f $data/unfinished
 }
 
 invite() {
+    # An override that was interrupted after the forced start already counts as done.
+    [ ! -e $data/forced ] || forget_log
     patiently "etcd adds a member only while all others are reachable" add_learner
     peers=$(echo "$output" | sed -n 's/^ETCD_INITIAL_CLUSTER="\(.*\)"$/\1/p')
     voters=$(windlass-etcdctl member list | awk -F ', ' '$6 == "false" { print $5 }' | paste -sd,)
@@ -175,5 +184,5 @@ remove)
     put_data_aside
     rm -f $config/node.key $config/node.crt $config/ca.crt
     ;;
-bootstrap | invite | join | forget | preview | restart) "$1" ;;
+bootstrap | invite | join | forget | forget_log | preview | restart) "$1" ;;
 esac

@@ -82,6 +82,17 @@ etcd_agrees() {
     done
 }
 
+# etcd's database has no checksums, so a value of the same length can be swapped in it.
+diverge_and_repair() {
+    on "$1" 'windlass-etcdctl put /probe first-value && systemctl stop windlass-etcd &&
+        sed -i s/first-value/other-value/g /var/lib/windlass-etcd/member/snap/db && systemctl start windlass-etcd'
+    eventually 120 contains 'windlass run etcd repair' fails windlass status
+    contains 'has rejoined with the same keys' windlass run etcd repair --yes
+    contains 'All members have the same keys' windlass run etcd repair --yes
+}
+
+etcd_repaired() { writing diverge_and_repair vps3; }
+
 # The survivor lacks an acknowledged commit. Patroni would rewind it away on the others as soon as etcd is whole again.
 overridden() {
     local survivor former node

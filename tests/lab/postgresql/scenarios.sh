@@ -24,7 +24,7 @@ one_node() {
 
 membership() {
     steps members:one_node outside:logical_slots members:grown outside:silent_resolver \
-        advice:{harmless_commands,resynced,stale_standby_refused,overridden} members:secret_renewed \
+        advice:{harmless_commands,resynced,etcd_repaired,stale_standby_refused,overridden} members:secret_renewed \
         patroni:{patroni_killed,patroni_hung,primary_rebooted,switched_over,settings_changed,standby_far_behind} \
         members:{shrunk,rename_refused}
 }
