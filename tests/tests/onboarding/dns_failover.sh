@@ -31,6 +31,8 @@ within() {
 # edges SERVER NAME [TYPE]: the numbers of the nodes in the answer.
 edges() { dig +short +time=3 +tries=1 "@$1" "${@:2}" | sed -En 's/^(192.0.2.|2001:db8::)//p' | sort | xargs; }
 
+readiness() { dig +short +time=3 +tries=1 "@$1" "_ready.$2" TXT; }
+
 # define ROLES...: the further roles of each node.
 define() {
     local number=0 roles key
@@ -40,7 +42,8 @@ define() {
     cat >cluster/cluster.yaml <<END
 name: example
 domain: example.org
-networks: { public: 192.0.2.0/24, public6: "2001:db8::/64" }
+networks: { public: 192.0.2.0/24, public6: "2001:db8::/64", mesh: 10.8.0.0/24 }
+internal: mesh
 order: [vps1, vps2, vps3]
 edge: { role: edge, network: public, network6: public6, aliases: failover.example.org }
 components: { haproxy: { vars: { acme_server: ["192.0.2.1:8402", "192.0.2.2:8402", "192.0.2.3:8402"] } } }
@@ -51,7 +54,7 @@ END
         ssh-keygen -q -t ed25519 -N '' -f "key$number"
         key=$(cut -d ' ' -f 1,2 "key$number.pub")
         printf '%s\n' "roles: [edge, web, dns-failover$roles]" "ssh: { network: public, host_keys: [$key] }" \
-            "addresses: { public: 192.0.2.$number, public6: '2001:db8::$number' }" >"cluster/nodes/vps$number.yaml"
+            "addresses: { public: 192.0.2.$number, public6: '2001:db8::$number', mesh: 10.8.0.$number }" >"cluster/nodes/vps$number.yaml"
     done
 }
 
@@ -62,6 +65,7 @@ boot() {
     windlass render --out "$PWD/out" --with-secrets --secrets "$PWD/secrets"
     ip link set lo up
     ip link add internet up type bridge
+    ip link add mesh up type bridge
     ip address add $resolver/24 dev internet
     ip address add 2001:db8::53/64 dev internet nodad
     for number in 1 2 3; do
@@ -69,9 +73,11 @@ boot() {
         machines[number]=$!
         within 10 sleep cat "/proc/$!/comm"
         ip link add "vps$number" up master internet type veth peer eth0 netns $!
+        ip link add "mesh$number" up master mesh type veth peer eth1 netns $!
         on $number bash -es $number >"vps$number.log" 2>&1 <<'END' || { cat "vps$number.log" && false; }
 ip link set lo up && ip link set eth0 up
 ip address add "192.0.2.$1/24" dev eth0 && ip address add "2001:db8::$1/64" dev eth0 nodad
+ip link set eth1 up && ip address add "10.8.0.$1/24" dev eth1
 cp /etc/passwd /etc/group "out/vps$1/etc"
 for folder in /etc /usr/local; do mount --bind "out/vps$1$folder" $folder; done
 for folder in /run /var/cache/bind; do mount -t tmpfs none $folder; done
@@ -158,6 +164,13 @@ END
     for name in vps1 git ns-vps1; do within 0 1 edges 192.0.2.2 $name.example.org +norec; done
     link 1 up
     within 30 '1 2 3' edges 192.0.2.2 example.org
+
+    ip link set mesh1 down
+    for number in 1 2 3; do within 30 '2 3' edges "192.0.2.$number" www.failover.example.org; done
+    within 5 '2 3' edges 192.0.2.1 example.org +norec
+    ip link set mesh down
+    for number in 1 2 3; do within 30 '"mesh=down"' readiness "192.0.2.$number" failover.example.org; done
+    for number in 1 2 3; do within 10 '1 2 3' edges "192.0.2.$number" www.failover.example.org; done
 }
 
 # The example's vps1 alone, with a placeholder for its database.
@@ -179,6 +192,16 @@ cut_off() {
     within 30 '12 13' edges 192.0.2.11 shop.site.cluster.example.org
     socat TCP-LISTEN:3306,fork 'EXEC:echo greeting' &
     within 30 11 edges 192.0.2.11 shop.site.cluster.example.org
+
+    # The real proxy, which has a member only once that reports its health.
+    kill $!
+    mkdir /run/windlass-db-proxy
+    for address in 198.19.33.2 10.83.0.1; do ip address add $address dev lo; done
+    haproxy -f /etc/windlass/db-proxy/haproxy.cfg &>proxy.log &
+    within 30 '*one,BACKEND*,DOWN,*' socat 'EXEC:echo show stat!!STDOUT' UNIX:/run/windlass-db-proxy/stats
+    within 30 '"mariadb=down mesh=down"' readiness 192.0.2.11 site.cluster.example.org
+    python3 -m http.server 4569 &>/dev/null &
+    within 30 '"mariadb=up mesh=down"' readiness 192.0.2.11 site.cluster.example.org
 }
 
 "$2"

@@ -1,1 +1,1 @@
-"""DNS failover: `plan` decides what the name server answers, and `main` probes the edges and loads the zones."""
+"""DNS failover: `plan` decides what the name server answers, `probes` observes the edges, and `main` loads the zones."""

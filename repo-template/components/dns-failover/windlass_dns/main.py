@@ -6,24 +6,18 @@ served   succeeds if named serves the zones of this release
 """
 
 import json
-import socket
 import time
 import zlib
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 from typing import NoReturn
 
 from windlass_lib.process import attempt
 
-from . import plan
+from . import plan, probes
 
 CONFIG = Path("/etc/windlass/dns-failover/names.json")
-# Seconds between two probes of an address, and for each step of a probe.
-INTERVAL = 3
-# Each engine's port, and what makes it send a byte. PostgreSQL answers an SSLRequest.
-GREETINGS = {"mariadb": (3306, b""), "postgresql": (5432, bytes.fromhex("0000000804d2162f"))}
 
 
 def read_names() -> plan.Names:
@@ -32,6 +26,7 @@ def read_names() -> plan.Names:
     fields["edges"] = [plan.Address(node, *pair) for node, pairs in fields["edges"].items() for pair in pairs]
     fields["database_sites"] = [plan.DatabaseSite(**site) for site in fields["database_sites"]]
     fields["records"] = [plan.RecordSet(**records) for records in fields["records"]]
+    fields["sites"] = [plan.Site(**site) for site in fields["sites"]]
     return plan.Names(release=f"{zlib.crc32(text):08x}", **fields)
 
 
@@ -39,28 +34,9 @@ def file_of(zone: str) -> Path:
     return Path("/var/cache/bind", "windlass-policy.db" if zone == plan.POLICY_ZONE else "windlass-failover.db")
 
 
-def edge_answers(address: plan.Address) -> bool:
-    """Whether the proxy closes an empty connection, which it does not log. The kernel alone would only accept it."""
-    with suppress(OSError), socket.create_connection((address.probed, 80), timeout=INTERVAL) as connection:
-        connection.shutdown(socket.SHUT_WR)
-        with suppress(ConnectionResetError):
-            connection.recv(1)
-        return True
-    return False
-
-
-def database_greets(engine: str, proxy: str) -> bool:
-    """Whether a member with a quorum answers. The proxy itself accepts every connection."""
-    port, request = GREETINGS[engine]
-    with suppress(OSError), socket.create_connection((proxy, port), timeout=INTERVAL) as connection:
-        connection.sendall(request)
-        return bool(connection.recv(1))
-    return False
-
-
 def stranded_sites(names: plan.Names) -> list[plan.DatabaseSite]:
     databases = {(site.engine, site.proxy) for site in names.database_sites}
-    failing = {database for database in databases if not database_greets(*database)}
+    failing = {database for database in databases if not probes.database_greets(*database)}
     return [site for site in names.database_sites if (site.engine, site.proxy) in failing]
 
 
@@ -78,20 +54,47 @@ def load(names: plan.Names, zones: Mapping[str, list[str]]) -> bool:
     return is_loaded
 
 
+class Observer:
+    """Probes all edges and this node's own readiness at once, and smooths the results."""
+
+    def __init__(self, names: plan.Names) -> None:
+        self.names = names
+        self.edges: dict[plan.Address, plan.Health] = {}
+        self.checks: dict[str, plan.Health] = {}
+        self.pool = ThreadPoolExecutor(len(names.edges) + len(names.mesh_peers) + len(names.reporters) + 1)
+
+    def observe(self) -> tuple[set[plan.Address], dict[str, plan.Readiness]]:
+        """The addresses that are up, and each node's readiness."""
+        names = self.names
+        answers = self.pool.map(probes.edge_answers, names.edges)
+        links = self.pool.map(probes.is_reachable, names.mesh_peers)
+        reported = self.pool.map(self.readiness_of, names.reporters)
+        own = probes.databases(names.engines) | ({plan.MESH: any(list(links))} if names.mesh_peers else {})
+        self.checks = {check: plan.after_probe(self.checks.get(check), passes) for check, passes in own.items()}
+        self.edges = {it: plan.after_probe(self.edges.get(it), is_up) for it, is_up in zip(names.edges, answers, strict=True)}
+        reports = dict(zip(names.reporters, reported, strict=True))
+        reports[names.node] = {check: state.is_up for check, state in self.checks.items()}
+        return {address for address, state in self.edges.items() if state.is_up}, reports
+
+    def readiness_of(self, node: str) -> plan.Readiness:
+        servers = [it.probed for it in self.names.edges if it.node == node]
+        return plan.parse_readiness(probes.text_record(servers, f"{plan.READINESS}.{self.names.domain}"))
+
+
 def follow(names: plan.Names) -> NoReturn:
-    health: dict[plan.Address, plan.Health] = {}
+    observer = Observer(names)
     loaded = None
-    pool = ThreadPoolExecutor(len(names.edges) or 1)
     while True:
-        next_round = time.monotonic() + INTERVAL
-        for address, has_answered in zip(names.edges, pool.map(edge_answers, names.edges), strict=True):
-            health[address] = plan.after_probe(health.get(address), has_answered)
-        up = {address for address, state in health.items() if state.is_up}
+        next_round = time.monotonic() + probes.INTERVAL
+        up, reports = observer.observe()
         stranded = stranded_sites(names) if plan.unreachable_majority(names, up) else []
-        zones = plan.zones(names, up, stranded)
+        zones = plan.zones(names, up, stranded, reports)
         if zones != loaded:
             down = [f"{it.node} ({it.public})" for it in names.edges if it not in up]
             print("not responding:", ", ".join(down) or "none", flush=True)
+            for node, readiness in reports.items():
+                if not all(readiness.values()):
+                    print(f"{node} is not ready: {plan.readiness_text(readiness)}", flush=True)
             if stranded:
                 print("no database here, so the unreachable edges are listed for:", *(it.name for it in stranded), flush=True)
             loaded = zones if load(names, zones) else None
@@ -99,7 +102,7 @@ def follow(names: plan.Names) -> NoReturn:
 
 
 def check(names: plan.Names) -> str | None:
-    for zone, records in plan.zones(names, set(names.edges), names.database_sites).items():
+    for zone, records in plan.zones(names, set(names.edges), names.database_sites, {}).items():
         checked = attempt("named-checkzone", "-i", "local", zone, "/dev/stdin", given=plan.zone_file(names, 1, records))
         if checked.returncode:
             return checked.stdout

@@ -1,5 +1,6 @@
 """Decides which addresses a name server hands out, and writes them as records. No I/O."""
 
+import re
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass
 from ipaddress import ip_address
@@ -7,6 +8,12 @@ from ipaddress import ip_address
 # So many probes in a row must contradict an address's state to change it.
 PROBES_TO_CHANGE = 3
 POLICY_ZONE = "policy.invalid"
+# The TXT record in which a name server publishes its own node's readiness.
+READINESS = "_ready"
+MESH = "mesh"
+
+# Whether each of a node's checks passes: MESH, and each database engine. A check is missing where it is unknown.
+Readiness = Mapping[str, bool]
 
 
 @dataclass(frozen=True)
@@ -26,6 +33,16 @@ class DatabaseSite:
     hosts: list[str]
     engine: str
     proxy: str
+
+
+@dataclass(frozen=True)
+class Site:
+    """A name in the failover zone, with the nodes that run its instances and the databases that these need."""
+
+    name: str
+    hosts: list[str]
+    nodes: list[str]
+    engines: list[str]
 
 
 @dataclass(frozen=True)
@@ -51,6 +68,13 @@ class Names:
     database_sites: list[DatabaseSite]
     has_zones: bool
     records: list[RecordSet]
+    # The other edges' addresses in the mesh.
+    mesh_peers: list[str]
+    # The other edges that have a name server, and so publish their readiness.
+    reporters: list[str]
+    # The database engines that this node has a proxy for, and that a site needs.
+    engines: list[str]
+    sites: list[Site]
 
 
 @dataclass(frozen=True)
@@ -86,19 +110,56 @@ def unreachable_majority(names: Names, up: Set[Address]) -> list[Address]:
     return [it for it in names.edges if it.node in absent] if 2 * len(absent) > len(nodes) else []
 
 
-def zones(names: Names, up: Set[Address], stranded: Sequence[DatabaseSite]) -> Mapping[str, list[str]]:
-    """The records of each zone, without SOA and NS."""
-    here = usable(names, up)
-    elsewhere = unreachable_majority(names, up) or here
+def passing(check: str, addresses: list[Address], reports: Mapping[str, Readiness]) -> list[Address]:
+    """Omits the nodes that fail the check, if another passes it. Otherwise the fault may be shared, and all stay."""
+    results = [reports.get(it.node, {}).get(check) for it in addresses]
+    return [it for it, result in zip(addresses, results, strict=True) if result is not False] if any(results) else addresses
+
+
+def ready_for(site: Site, addresses: list[Address], reports: Mapping[str, Readiness]) -> list[Address]:
+    """The addresses for a site. A node that is cut off stays if only it reaches the site's instances or its database."""
+    connected = {it.node for it in passing(MESH, addresses, reports)}
+    cut_off = {it.node for it in addresses} - connected
+    if site.nodes and cut_off.issuperset(site.nodes):
+        addresses = [it for it in addresses if it.node in site.nodes]
+    for check in [*site.engines, MESH]:
+        addresses = passing(check, addresses, reports)
+    return addresses
+
+
+def readiness_text(readiness: Readiness) -> str:
+    return " ".join(f"{check}={'up' if passes else 'down'}" for check, passes in sorted(readiness.items()))
+
+
+def parse_readiness(text: str) -> Readiness:
+    return {check: state == "up" for check, state in re.findall(r"([a-z]+)=(up|down)", text)}
+
+
+def zones(
+    names: Names, up: Set[Address], stranded: Sequence[DatabaseSite], reports: Mapping[str, Readiness]
+) -> Mapping[str, list[str]]:
+    """The records of each zone, without SOA and NS. `reports` has each node's readiness."""
+    alive = usable(names, up)
+    usual = passing(MESH, alive, reports)
+    by_site = {site.name: ready_for(site, alive, reports) for site in names.sites}
+    elsewhere = unreachable_majority(names, up)
+    by_site |= {site.name: elsewhere for site in stranded if elsewhere}
     # With a wildcard, a name server that has missed a roll answers for a new site too.
-    answers = {"*": here} | {site.name: elsewhere for site in stranded}
+    answers = {"*": usual} | {name: addresses for name, addresses in by_site.items() if addresses != usual}
     records = [f"{owner} {it.kind} {it.public}" for owner, addresses in answers.items() for it in addresses]
-    found = {names.domain: ['@ TXT "windlass"', f'_release TXT "{names.release}"', *records]}
+    readiness = f'{READINESS} TXT "{readiness_text(reports.get(names.node, {}))}"'
+    found = {names.domain: ['@ TXT "windlass"', f'_release TXT "{names.release}"', readiness, *records]}
     if names.has_zones:
         following = following_hosts(names)
-        is_stranded = any(following.intersection(site.hosts) for site in stranded)
-        found[POLICY_ZONE] = policy(names, following, elsewhere if is_stranded else here)
+        is_stranded = elsewhere and any(following.intersection(site.hosts) for site in stranded)
+        shared = common([by_site[site.name] for site in names.sites if following.intersection(site.hosts)] or [usual])
+        found[POLICY_ZONE] = policy(names, following, elsewhere if is_stranded else shared or alive)
     return found
+
+
+def common(answers: Sequence[list[Address]]) -> list[Address]:
+    """The addresses that are in every answer. One policy serves all following hosts."""
+    return [it for it in answers[0] if all(it in answer for answer in answers)]
 
 
 def following_hosts(names: Names) -> set[str]:

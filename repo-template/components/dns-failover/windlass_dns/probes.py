@@ -1,0 +1,91 @@
+"""The probes of the edges, the mesh and the databases."""
+
+import csv
+import os
+import socket
+from collections.abc import Sequence
+from contextlib import suppress
+from itertools import cycle, islice
+
+from . import plan
+
+# Seconds between two probes of an address, and for each step of a probe.
+INTERVAL = 3
+# Each engine's port, and what makes it send a byte. PostgreSQL answers an SSLRequest.
+GREETINGS = {"mariadb": (3306, b""), "postgresql": (5432, bytes.fromhex("0000000804d2162f"))}
+PROXY_STATISTICS = "/run/windlass-db-proxy/stats"
+# Each engine's backend in the component db-proxy.
+BACKENDS = {"mariadb": "one", "postgresql": "postgresql"}
+# What follows a DNS query's ID: no flags and one question. What follows its name: type TXT, class IN.
+QUERY_HEADER = bytes.fromhex("0000 0001 0000 0000 0000")
+QUERY_TYPE = bytes.fromhex("0010 0001")
+# The bytes of an answer between the question and the text: a pointer to the name, type, class, TTL and two lengths.
+RECORD_HEADER = 13
+
+
+def edge_answers(address: plan.Address) -> bool:
+    """Whether the proxy closes an empty connection, which it does not log. The kernel alone would only accept it."""
+    with suppress(OSError), socket.create_connection((address.probed, 80), timeout=INTERVAL) as connection:
+        connection.shutdown(socket.SHUT_WR)
+        with suppress(ConnectionResetError):
+            connection.recv(1)
+        return True
+    return False
+
+
+def database_greets(engine: str, proxy: str) -> bool:
+    """Whether a member with a quorum answers. The proxy itself accepts every connection."""
+    port, request = GREETINGS[engine]
+    with suppress(OSError), socket.create_connection((proxy, port), timeout=INTERVAL) as connection:
+        connection.sendall(request)
+        return bool(connection.recv(1))
+    return False
+
+
+def is_reachable(address: str) -> bool:
+    """Whether packets get there and back. A refusal shows that too."""
+    with suppress(OSError):
+        with suppress(ConnectionRefusedError):
+            socket.create_connection((address, 80), timeout=INTERVAL).close()
+        return True
+    return False
+
+
+def databases(engines: Sequence[str]) -> dict[str, bool]:
+    """Whether this node's proxy has a usable member of each engine.
+
+    The proxy's own checks tell, because MariaDB logs each greeting without a login, and may block its sender.
+    """
+    if not engines:
+        return {}
+    try:
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(INTERVAL)
+            connection.connect(PROXY_STATISTICS)
+            connection.sendall(b"show stat -1 2 -1\n")
+            with connection.makefile() as lines:
+                usable = {row["# pxname"] for row in csv.DictReader(lines) if row.get("act") not in (None, "0")}
+    except PermissionError:
+        # An earlier db-proxy admits only root.
+        return {}
+    except OSError:
+        usable = set()
+    return {engine: BACKENDS[engine] in usable for engine in engines}
+
+
+def text_record(servers: Sequence[str], name: str) -> str:
+    """A TXT record of one string; empty if there is none, or after two failed attempts. Running dig would cost far more."""
+    labels = b"".join(bytes([len(label)]) + label for label in f"{name}.".encode().split(b"."))
+    for server in islice(cycle(servers), 2):
+        query = os.urandom(2) + QUERY_HEADER + labels + QUERY_TYPE
+        family = socket.AF_INET6 if ":" in server else socket.AF_INET
+        with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as connection:
+            connection.settimeout(INTERVAL / 2)
+            connection.connect((server, 53))
+            connection.send(query)
+            answer = connection.recv(512)
+            if answer[:2] == query[:2]:
+                start = len(query) + RECORD_HEADER
+                has_record = any(answer[6:8]) and len(answer) >= start
+                return answer[start : start + answer[start - 1]].decode("ascii", "replace") if has_record else ""
+    return ""
