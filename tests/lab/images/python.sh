@@ -13,6 +13,8 @@ rm -rf "$unpacked"/usr/lib/python3.11/{config-*,sitecustomize.py,lib2to3,pydoc_d
 take /usr/bin/python3 /usr/lib/python3.11 /usr/lib/python3/dist-packages/pip
 # glibc loads it when a thread ends, so no program links it.
 take "$(cd "$unpacked" && echo lib/*/libgcc_s.so.1)"
+# The wheel of psycopg links these.
+for library in libdl.so.2 libpthread.so.0 libresolv.so.2; do take "$(cd "$unpacked" && echo lib/*/$library)"; done
 ln -s python3 "$root/usr/bin/python"
 printf '#!/bin/sh\nexec python3 -m pip "$@"\n' | install /dev/stdin "$root/usr/bin/pip"
 

@@ -4,7 +4,7 @@ x-app: &app
   build: { context: ./app, args: { RELEASE: "1" } }
   environment:
     DATABASE_URL: mysql://shop:${shop_db}@db/shop
-    RECEIPTS: /receipts
+    RECEIPTS: /uploads
 services:
   migrate:
     <<: *app
@@ -13,6 +13,6 @@ services:
     <<: *app
     ports: ["9001:8000"]
     depends_on: { migrate: { condition: service_completed_successfully } }
-    volumes: ["receipts:/receipts"]
+    volumes: ["receipts:/uploads"]
 volumes:
   receipts: { x-shared: true }

@@ -3,7 +3,7 @@ WORKDIR /app
 
 # Before the code, so that most builds take the packages from the cache.
 COPY requirements.txt .
-RUN pip install --no-cache-dir --requirement requirements.txt && mkdir /receipts && chown www-data:www-data /receipts
+RUN pip install --no-cache-dir --requirement requirements.txt && mkdir /uploads && chown www-data:www-data /uploads
 
 COPY . .
 ARG RELEASE=1

@@ -8,17 +8,19 @@ import pymysql
 # Unlike mysqlclient, it installs without a compiler.
 pymysql.install_as_MySQLdb()
 
+# The connection ends at the node's own proxy, and the mesh encrypts the rest.
+MARIADB = {"ENGINE": "django.db.backends.mysql", "OPTIONS": {"ssl_disabled": True}}
+POSTGRESQL = {"ENGINE": "django.db.backends.postgresql", "OPTIONS": {"sslmode": "disable"}}
+
 database = urlsplit(os.environ["DATABASE_URL"])
 DATABASES = {
     "default": {
-        "ENGINE": "django.db.backends.mysql",
+        **(POSTGRESQL if database.scheme.startswith("postgres") else MARIADB),
         "HOST": database.hostname,
-        "PORT": database.port or 3306,
+        "PORT": database.port,
         "NAME": database.path.removeprefix("/"),
         "USER": database.username,
         "PASSWORD": unquote(database.password or ""),
-        # The connection ends at the node's own proxy, and the mesh encrypts the rest.
-        "OPTIONS": {"ssl_disabled": True},
     }
 }
 
