@@ -1336,7 +1336,22 @@ suites:
       - docs/guide.md
       - docs/restore.md
       - docs/secrets.md
+      - packaging/replicate.sh
+      - repo-template/components/backups/windlass_backups/restore/rebuild.py
+      - repo-template/components/dns-failover/
+      - repo-template/components/rabbitmq/
+      - repo-template/components/stacks/windlass_stacks/keep/sharing.py
+      - repo-template/components/stacks/windlass_stacks/roll/new_machine.py
+      - tests/lab/dns-provider.sh
       - tests/tests/onboarding
+      - worker/catalog/examples/stack/stacks/shop/app/
+      - worker/cli/src/chained.rs
+      - worker/cli/src/failover.rs
+      - worker/operations/src/failover/
+      - worker/operations/src/rebuild/
+      - worker/operations/src/remote_worker/
+      - worker/service/src/notify/claims.rs
+      - worker/service/src/notify/failover.rs
 
   - name: component-update
     image: stack
@@ -1349,27 +1364,6 @@ suites:
       - worker/model/src/pin.rs
       - worker/operations/src/copies/
       - worker/operations/src/pins/
-
-  - name: failover
-    image: stack
-    needs: [authority]
-    tests:
-      - "windlass-tests::e2e onboarding::failover::"
-    inputs:
-      - packaging/replicate.sh
-      - repo-template/components/backups/windlass_backups/restore/rebuild.py
-      - repo-template/components/dns-failover/
-      - repo-template/components/rabbitmq/
-      - repo-template/components/stacks/windlass_stacks/keep/sharing.py
-      - repo-template/components/stacks/windlass_stacks/roll/new_machine.py
-      - tests/lab/webhook.py
-      - tests/tests/onboarding/failover
-      - worker/cli/src/chained.rs
-      - worker/cli/src/failover.rs
-      - worker/operations/src/failover/
-      - worker/operations/src/rebuild/
-      - worker/operations/src/remote_worker/
-      - worker/service/src/notify/claims.rs
 
   - name: three-applications
     image: stack

@@ -3,7 +3,6 @@
 mod application;
 mod component_update;
 mod dns_failover;
-mod failover;
 mod growth;
 mod lockouts;
 mod on_the_node;

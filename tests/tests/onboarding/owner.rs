@@ -46,6 +46,13 @@ exec env -i HOME="$PWD" PATH='{}:/usr/sbin:/usr/bin' GIT_CONFIG_NOSYSTEM=1 sh -e
         Ok(Self { lab, home })
     }
 
+    /// The owner of a kept lab.
+    pub(super) fn attach(number: u8) -> Result<Self> {
+        let lab = Lab::attach(number)?;
+        let home = lab.dir().join("home");
+        Ok(Self { lab, home })
+    }
+
     /// Makes a line such as `cd` or `export` apply to all later commands.
     pub(super) fn add_to_profile(&self, line: &str) -> Result<()> {
         let profile = self.home.join(".profile");

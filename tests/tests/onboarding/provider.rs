@@ -1,6 +1,5 @@
 //! A DNS provider, at which the owner enters exactly the records that a command has printed.
 
-use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Stdio};
 use std::time::Duration;
@@ -11,14 +10,11 @@ use windlass_tests::lab::wait_until;
 
 use super::owner::Owner;
 
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/lab/dns-provider.sh");
-
 pub(super) struct Provider<'a> {
     owner: &'a Owner,
     server: Child,
     pub(super) dns: SocketAddr,
-    /// Absent for the provider that `delegating` starts.
-    api: Option<SocketAddr>,
+    api: SocketAddr,
 }
 
 impl<'a> Provider<'a> {
@@ -35,41 +31,16 @@ impl<'a> Provider<'a> {
             owner,
             server,
             dns,
-            api: Some(api),
+            api,
         };
         let listens = || [dns, api].iter().all(|at| TcpStream::connect(at).is_ok());
         wait_until(Duration::from_secs(60), listens)?;
         Ok(provider)
     }
 
-    /// A provider of example.org with NS and CNAME records, which is also a caching resolver. The
-    /// owner's scripts can pipe a command's output into `$ENTER_RECORDS`.
-    pub(super) fn delegating(owner: &'a Owner) -> Result<Self> {
-        let dns = SocketAddr::from((owner.lab.outside_ip(), 53));
-        let address = dns.ip().to_string();
-        let mut server = owner.lab.run_in_net("setpriv");
-        server
-            .args(["--pdeathsig", "KILL", SCRIPT, &address, "serve"])
-            .arg(owner.home.join(".provider"));
-        let provider = Self {
-            owner,
-            server: server.spawn()?,
-            dns,
-            api: None,
-        };
-        owner.add_to_profile(&format!("export ENTER_RECORDS='{SCRIPT} {address} enter'"))?;
-        let log = owner.home.join(".provider/log");
-        let runs = || fs::read_to_string(&log).is_ok_and(|log| log.contains(" running\n"));
-        wait_until(Duration::from_secs(60), runs)?;
-        Ok(provider)
-    }
-
-    /// After `start`, `delete` removes all records of that name and type.
+    /// `delete` removes all records of that name and type.
     pub(super) fn enter(&self, printed: &str) -> Result<()> {
-        let Some(api) = self.api else {
-            fs::write(self.owner.home.join(".records"), printed)?;
-            return self.owner.succeeds("$ENTER_RECORDS <~/.records").map(drop);
-        };
+        let api = self.api;
         for line in printed.lines() {
             let words: Vec<&str> = line.split_whitespace().collect();
             let [action @ ("add" | "delete"), host, kind, address] = words[..] else {

@@ -1,51 +1,161 @@
 """tutorial.py RESULTS STEP: follows docs/guide.md and some task pages in the owner's shell.
 
-The step `begin` prints the other steps. The caller carries out `power-off`.
-`compare` needs no lab, so an edited page can be compared with the last transcript in RESULTS.
+A step is a command of a page, such as `guide-8.2`, or a function of tutorial.sh. It ends the run only if the later
+steps need it. `compare` reports all other failures, and needs no lab. `from STEP` lists the steps from there on.
 """
 
-import calendar
 import json
 import os
 import re
+import select
+import shlex
+import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Callable
+from dataclasses import asdict
 from pathlib import Path
 
-PROJECT = Path(__file__).resolve().parents[3]
-PAGES = {name: (PROJECT / f"docs/{name}.md").read_text() for name in ["guide", "certificates", "backups", "restore", "secrets"]}
-SECTIONS = {
-    f"{name}-{number}": section
-    for name, page in PAGES.items()
-    for number, section in enumerate(page.split("\n## "))
-    if "```console" in section
+from tutorial_pages import Command, Outcome, commands, missing_lines, page, problems, readme_problems
+
+SCRIPT = Path(__file__).with_suffix(".sh")
+# A page's name stands for all its commands, and `guide-N` for those of a section.
+STORY = """
+    begin guide-1 soak_briefly guide-2 guide-3 guide-4 guide-5 guide-6 add_archive guide-7 backups restore
+    fill_archive start_ordering guide-8 certificates secrets screenshot clean
+    forget_alerts interrupt takes_orders guide-9 is_healthy had_no_alert has_every_order
+    lead_on_vps1 has_enough_memory power_off_primary leaves_dns takes_orders_again
+    guide-10 add_album release_shop guide-11 serves_both had_one_alert has_every_order
+    guide-12.1 reinstall limit_memory guide-12.2
+    power_off_primary leaves_dns takes_orders_again had_one_alert_of_it
+    stop_ordering has_every_order has_archive serves_both runs_a_worker has_enough_memory compare
+"""
+ESSENTIAL = {"begin", "soak_briefly", "add_archive", "start_ordering", "lead_on_vps1", "power_off_primary", "update"}
+COMMANDS = {
+    command.step: command for name in ["guide", "certificates", "backups", "restore", "secrets"] for command in commands(name, page(name))
 }
-GUIDE = [name for name in SECTIONS if name.startswith("guide")]
-TASKS = [name for name in SECTIONS if name not in GUIDE]
-# The guide's last two sections enable failover and lose a node.
-STEPS = [*GUIDE[:-2], *TASKS, "screenshot", "clean", GUIDE[-2], "power-off", GUIDE[-1], "compare"]
-# A command with this comment is repeated until it prints what the page shows.
-LATER = "# after "
-PATIENCE_SECONDS = 240
-MOST_FILES = 40
-LIVE_LOG = "terminal.log"
-# Dates, times, digests, durations and sizes differ from run to run, and a scheduled backup adds files and snapshots.
-VARYING = re.compile(
-    r"\d{4}-\d\d-\d\d|((Mon|Tue|Wed|Thu|Fri|Sat|Sun) )?\d\d:\d\d(:\d\d)?"
-    r"|\b[0-9a-f]{7,}\b|\b[\d.]+ ?(s|min|days|files|snapshots|[kKM]i?B)\b"
-    rf"|\b\d\d? ({'|'.join(calendar.month_name[1:])})"
-)
+PATIENCE_SECONDS = 400
+# How long a command is repeated for its other lines, once it has printed the first.
+GRACE_SECONDS = 45
+PROMPT = b"[y/N] "
+CTRL_C = b"\x03"
 
 
-def commands(page: str) -> list[tuple[str, list[str]]]:
-    """Each command of the `console` blocks, with the output that the page shows."""
-    found = []
-    for block in re.findall(r"^```console\n(.*?)^```", page, re.MULTILINE | re.DOTALL):
-        for entry in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
-            command, *output = entry.splitlines()
-            found.append((command, output))
+def steps() -> list[str]:
+    """A function's later calls get a number, so that every step has its own name."""
+    found: list[str] = []
+    for word in STORY.split():
+        calls = sum(step.partition(".")[0] == word for step in found)
+        typed = [step for step in COMMANDS if re.match(rf"{re.escape(word)}([-.]|$)", step)]
+        found += typed or [f"{word}.{calls + 1}" if calls else word]
+    if untyped := COMMANDS.keys() - found:
+        sys.exit(f"STORY lacks {', '.join(sorted(untyped))}")
     return found
+
+
+class Run:
+    def __init__(self, results: Path) -> None:
+        self.results = results
+        self.transcript = results / "transcript.jsonl"
+
+    def log(self, text: str, *names: str) -> None:
+        for name in ["terminal.log", *names]:
+            with (self.results / name).open("a") as file:
+                file.writelines(f"{time.strftime('%T')}  {line}\n" for line in text.splitlines())
+
+    def outcomes(self) -> dict[str, Outcome]:
+        """A repeated step counts with its last outcome."""
+        entries = (Outcome(**json.loads(line)) for line in self.transcript.read_text().splitlines())
+        return {entry.step: entry for entry in entries}
+
+    def follow(self, words: list[str], is_to_interrupt: Callable[[], bool] | None = None) -> tuple[int, str]:
+        """Logs the output as it comes, and answers each prompt with yes."""
+        environment = os.environ | {"TERM": "dumb", "NO_COLOR": "1", "CURL_CA_BUNDLE": str(Path.home() / "roots.pem")}
+        limited = ["timeout", "--foreground", "45m", *words]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+        output, logged = b"", 0
+        with subprocess.Popen(limited, env=environment, bufsize=0, **pipes) as child:
+            while True:
+                if select.select([child.stdout], [], [], 1)[0]:
+                    if not (chunk := child.stdout.read(65536)):
+                        break
+                    output += chunk
+                    if output.endswith(PROMPT):
+                        child.stdin.write(b"y\n")
+                        output += b"y\n"
+                    end = output.rfind(b"\n") + 1
+                    self.log(output[logged:end].decode(errors="replace"))
+                    logged = end
+                if is_to_interrupt and is_to_interrupt():
+                    child.stdin.write(CTRL_C)
+                    is_to_interrupt = None
+            child.wait()
+        return child.returncode, output.decode(errors="replace").replace("\r\n", "\n")
+
+    def in_terminal(self, line: str, is_to_interrupt: Callable[[], bool] | None = None) -> tuple[int, str]:
+        return self.follow(["script", "--quiet", "--return", "--echo=never", "--command", line, "/dev/null"], is_to_interrupt)
+
+    def type(self, command: Command) -> tuple[int, str]:
+        if command.line.startswith("cd "):
+            return remember(command.line)
+        if name := re.match(r"(\w+)=", command.line):
+            value = subprocess.check_output(f'{command.line}; printf %s "${name[1]}"', shell=True, text=True)
+            return remember(f"export {name[1]}={shlex.quote(value)}")
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        status, output = self.in_terminal(command.line)
+        while command.is_repeated and missing_lines(command.shown, output) and time.monotonic() < deadline:
+            if not missing_lines(command.shown[:1], output):
+                deadline = min(deadline, time.monotonic() + GRACE_SECONDS)
+            time.sleep(8)
+            status, output = self.in_terminal(command.line)
+        subprocess.run(os.environ["ENTER_RECORDS"].split(), input=output, text=True, check=True)
+        return status, output
+
+    def interrupt(self) -> tuple[int, str]:
+        """Presses Ctrl-C at the worst moment: the uploads are shared in Git, but not copied."""
+
+        def is_committed() -> bool:
+            return "Share the uploads" in subprocess.check_output(["git", "log", "-3", "--format=%s"], text=True)
+
+        status, output = self.in_terminal("exec windlass failover enable", is_committed)
+        return int(status == 0 or not is_committed()), output
+
+    def carry_out(self, step: str) -> None:
+        command, function, began = COMMANDS.get(step), step.partition(".")[0], time.monotonic()
+        self.log(f"== {step}" + (f": $ {command.line}" if command else ""), "steps.log")
+        if command:
+            status, output = self.type(command)
+        elif step == "interrupt":
+            status, output = self.interrupt()
+        else:
+            status, output = self.follow(["bash", str(SCRIPT), function, str(self.results)])
+        outcome = Outcome(step, status, round(time.monotonic() - began), with_example_addresses(output))
+        with self.transcript.open("a") as file:
+            print(json.dumps(asdict(outcome)), file=file)
+        found = problems(command, outcome)
+        self.log("\n".join([*(f"   PROBLEM {it}" for it in found), f"   took {outcome.seconds} s"]), "steps.log")
+        print(f"{outcome.output}took {outcome.seconds} s")
+        if command.is_fatal(outcome) if command else status and function in ESSENTIAL:
+            sys.exit("\n".join([*self.problems(), f"The later steps need {step}."]))
+
+    def problems(self) -> list[str]:
+        return [it for step, outcome in self.outcomes().items() for it in problems(COMMANDS.get(step), outcome)]
+
+    def compare(self) -> None:
+        outcomes = self.outcomes()
+        found = [f"{step} did not run" for step in steps()[:-1] if step not in outcomes]
+        found += self.problems() + readme_problems([(COMMANDS[step], it) for step, it in outcomes.items() if step in COMMANDS])
+        total = sum(outcome.seconds for outcome in outcomes.values())
+        self.log("\n".join([f"== compare: {len(found)} problems; all steps took {total} s", *found]), "steps.log")
+        sys.exit("\n".join(found) or None)
+
+
+def remember(line: str) -> tuple[int, str]:
+    """Each step has a new shell."""
+    with (Path.home() / ".profile").open("a") as profile:
+        print(line, file=profile)
+    return 0, ""
 
 
 def with_example_addresses(text: str) -> str:
@@ -54,107 +164,25 @@ def with_example_addresses(text: str) -> str:
     return text
 
 
-def in_terminal(command: str, transcript: Path) -> subprocess.CompletedProcess[str]:
-    """Answers a prompt with yes."""
-    terminal = ["script", "--quiet", "--return", "--echo=never", "--flush", "--append", str(transcript.with_name(LIVE_LOG))]
-    return subprocess.run(
-        ["timeout", "--foreground", "30m", *terminal, "--command", command],
-        input="y\n",
-        stdout=subprocess.PIPE,
-        text=True,
-        env=os.environ | {"TERM": "dumb", "NO_COLOR": "1", "CURL_CA_BUNDLE": str(Path.home() / "roots.pem")},
-        check=False,
-    )
+def list_steps(results: Path, words: str) -> None:
+    """`update,guide-9.1` runs the first step once, and continues from the second."""
+    *extra, first = words.split(",")
+    if first not in steps():
+        sys.exit(f"there is no step {first}. There are: {' '.join(steps())}")
+    if first == "begin":
+        shutil.rmtree(results, ignore_errors=True)
+        results.mkdir(parents=True)
+    print(*extra, *steps()[steps().index(first) :])
 
 
-def type_command(command: str, shown: list[str], transcript: Path) -> None:
-    """A failure is left for `compare` to report."""
-    began = time.monotonic()
-    ended = in_terminal(command, transcript)
-    while LATER in command and missing_lines(shown, ended.stdout) and time.monotonic() < began + PATIENCE_SECONDS:
-        time.sleep(5)
-        ended = in_terminal(command, transcript)
-    subprocess.run(os.environ["ENTER_RECORDS"].split(), input=ended.stdout, text=True, check=True)
-    print(f"$ {command}\n{ended.stdout}", flush=True)
-    seconds = round(time.monotonic() - began)
-    output = with_example_addresses(ended.stdout).replace("[y/N] ", "[y/N] y\n")
-    entry = {"command": command, "status": ended.returncode, "seconds": seconds, "output": output}
-    with transcript.open("a") as file:
-        print(json.dumps(entry), file=file)
-    if command.startswith("cd "):
-        os.chdir(command.removeprefix("cd "))
-        with (Path.home() / ".profile").open("a") as profile:
-            print(command, file=profile)
-
-
-def normalised(line: str) -> str:
-    return " ".join(VARYING.sub("#", line).split())
-
-
-def missing_lines(shown: list[str], output: str) -> list[str]:
-    """A page may omit lines, and write … for part of a line, but must keep their order."""
-    remaining = [normalised(line) for line in output.splitlines()]
-    missing = []
-    for line in shown:
-        if not line.strip("… "):
-            continue
-        pattern = ".*".join(map(re.escape, normalised(line).split("…")))
-        if matches := [index for index, printed in enumerate(remaining) if re.fullmatch(pattern, printed)]:
-            remaining = remaining[matches[0] + 1 :]
-        else:
-            missing.append(line)
-    return missing
-
-
-def compare(transcript: Path) -> None:
-    entries = [json.loads(line) for line in transcript.read_text().splitlines()]
-    typed = [(name, command, shown) for name in STEPS for command, shown in commands(SECTIONS.get(name, ""))]
-    problems = []
-    if [command for _, command, _ in typed] != [entry["command"] for entry in entries]:
-        problems.append("the pages' commands are not those of the transcript")
-    for (name, command, shown), entry in zip(typed, entries, strict=False):
-        # `status` reports an open alert with its exit status.
-        if bool(entry["status"]) != (name == GUIDE[-1] and command.startswith("windlass status")):
-            problems.append(f"{name}: `{entry['command']}` exited with {entry['status']}")
-        problems += [f"{name}: `{command}` did not print: {line}" for line in missing_lines(shown, entry["output"])]
-    for command, shown in commands((PROJECT / "README.md").read_text()):
-        runs = [missing_lines(shown, entry["output"]) for entry in entries if entry["command"] == command]
-        problems += [f"README: `{command}` did not print: {line}" for line in min(runs, key=len, default=shown)]
-    sys.exit("\n".join(problems) or None)
-
-
-def screenshot(picture: Path) -> None:
-    """The source of images/web-ui.png."""
-    url = "http://127.0.0.1:8320/"
-    with subprocess.Popen(["timeout", "120", "windlass", "worker", "ui"], stdout=subprocess.DEVNULL) as tunnel:
-        try:
-            subprocess.run(["curl", "-fsSo/dev/null", "--retry", "6", "--retry-all-errors", url], check=True)
-            browser = ["chromium-headless-shell", "--no-sandbox", "--hide-scrollbars", "--window-size=1100,1000"]
-            subprocess.run([*browser, "--timeout=10000", f"--screenshot={picture}", url], check=True, timeout=90)
-        finally:
-            tunnel.terminate()
-
-
-def main(results: Path, step: str) -> None:
-    transcript = results / "transcript.jsonl"
-    if step == "begin":
-        results.mkdir(parents=True, exist_ok=True)
-        transcript.write_text("")
-        (results / LIVE_LOG).write_text("")
-        subprocess.run(["bash", Path(__file__).with_suffix(".sh")], check=True)
-        print(*STEPS)
-    elif step == "clean":
-        subprocess.run(["git", "stash", "--include-untracked"], check=True)
-        files = subprocess.check_output(["git", "ls-files", ".", ":!stacks/shop/app"], text=True)
-        assert len(files.splitlines()) <= MOST_FILES, files
-    elif step == "screenshot":
-        screenshot(results / "web-ui.png")
+def main(results: Path, step: str, *arguments: str) -> None:
+    if step == "from":
+        list_steps(results, *arguments)
     elif step == "compare":
-        compare(transcript)
+        Run(results).compare()
     else:
-        for command, shown in commands(SECTIONS[step]):
-            type_command(command, shown, transcript)
+        Run(results).carry_out(step)
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), sys.argv[2])
+    main(Path(sys.argv[1]), *sys.argv[2:])

@@ -1,57 +1,98 @@
-//! docs/guide.md on three empty machines. tutorial.py types its commands and compares their output.
+//! docs/guide.md on three empty machines, under write load and through the loss of two nodes.
+//! tutorial.py has the steps; this file provides the machines.
 
-use std::fmt::Write as _;
+use std::env;
 use std::fs;
 
-use anyhow::Result;
-use windlass_tests::lab::{Base, Disk, LabSpec};
+use anyhow::{Context as _, Result, bail};
+use windlass_tests::cluster::Said;
+use windlass_tests::lab::{Base, Disk, Lab, LabSpec};
 
 use super::application;
 use super::owner::Owner;
-use super::provider::Provider;
-use super::quick_start::prepare_worker;
 use super::vps::{DNS_PACKAGES, PACKAGES, rent_nearby};
 
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
+/// What the tutorial installs beyond a web server and a name server. Every backup store has MariaDB.
+const SERVICES: &str = "apparmor ^docker(-buildx|-cli|[.]io)$ e2fsprogs etcd-client etcd-server \
+    glusterfs-client glusterfs-server mariadb-client mariadb-server-core patroni pgbackrest postgresql \
+    python3-etcd python3-psycopg2 rabbitmq-server rsync";
 const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/onboarding/tutorial.py");
 const RESULTS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/tutorial");
 
 #[test]
 #[ignore = "lab: needs root"]
-fn its_commands_print_what_the_page_shows() -> Result<()> {
+fn its_cluster_loses_two_nodes_and_no_order() -> Result<()> {
+    let (mut owner, from) = match env::var("WINDLASS_TUTORIAL_FROM") {
+        Ok(from) => {
+            let (lab, step) = from.split_once(':').context("write LAB:STEP")?;
+            (Owner::attach(lab.parse()?)?, step.to_owned())
+        }
+        Err(_) => (boot()?, "begin".to_owned()),
+    };
+    let steps = drive(&owner, &format!("from {from}"))?.ended(0).out;
+    for step in steps.split_whitespace() {
+        if drive(&owner, step)?.code != Some(0) {
+            save_journals(&owner.lab)?;
+            let lab = owner.lab.number();
+            bail!("see {RESULTS}; a kept lab continues with WINDLASS_TUTORIAL_FROM={lab}:{step}");
+        }
+        carry_out_request(&mut owner)?;
+    }
+    save_journals(&owner.lab)
+}
+
+fn boot() -> Result<Owner> {
     let owner = Owner::boot(&LabSpec {
         base: Base::Bare,
         disk: Disk::Host,
         ..LabSpec::only(&NODES)
     })?;
-    let packages = format!(
-        "{PACKAGES} {DNS_PACKAGES} rabbitmq-server {}",
-        application::PACKAGES
-    );
-    let mut config = String::new();
-    for (host, name) in (7..).zip(NODES) {
-        let node = owner.lab.node(name);
-        rent_nearby(&owner, node, &packages)?;
-        application::offer_base_image(node)?;
-        writeln!(config, "Host 203.0.113.{host}\nHostName {}", node.ip())?;
-        config += "IdentityFile ~/.ssh/servers\n";
+    let (lab, desk) = (owner.lab.number(), owner.lab.outside_ip());
+    owner.add_to_profile(&format!("export LAB={lab} DESK={desk}"))?;
+    for name in NODES {
+        owner.add_to_profile(&format!("export {name}={}", owner.lab.node(name).ip()))?;
+        rent(&owner, name)?;
     }
-    fs::write(owner.home.join(".ssh/config"), config)?;
-    let provider = Provider::delegating(&owner)?;
-    let _services = prepare_worker(&owner, &provider)?;
+    Ok(owner)
+}
 
-    let drive = |step: &str| owner.runs(&format!("python3 {DRIVER} {RESULTS} {step}"));
-    owner.add_to_profile(&format!("export DESK={}", owner.lab.outside_ip()))?;
-    for step in drive("begin")?.ended(0).out.split_whitespace() {
-        if step == "power-off" {
-            owner.lab.node("vps1").kill()?;
-        } else {
-            drive(step)?.ended(0);
+fn rent(owner: &Owner, name: &str) -> Result<()> {
+    let node = owner.lab.node(name);
+    let packages = format!("{PACKAGES} {DNS_PACKAGES} {SERVICES}");
+    rent_nearby(owner, node, &packages)?;
+    application::offer_base_image(node)
+}
+
+fn drive(owner: &Owner, step: &str) -> Result<Said> {
+    owner.runs(&format!("python3 -B {DRIVER} {RESULTS} {step}"))
+}
+
+/// Does what a step has asked of the provider's console.
+fn carry_out_request(owner: &mut Owner) -> Result<()> {
+    let path = owner.home.join("request");
+    let Ok(request) = fs::read_to_string(&path) else {
+        return Ok(());
+    };
+    fs::remove_file(path)?;
+    match request.trim().split_once(' ') {
+        Some(("power-off", name)) => {
+            let journal = owner.lab.node(name).sh("journalctl --no-pager")?;
+            fs::write(format!("{RESULTS}/{name}-lost.log"), journal)?;
+            owner.lab.node(name).kill()
         }
-        for node in owner.lab.nodes().iter().filter(|node| node.is_running()) {
-            let journal = node.sh("journalctl --no-pager")?;
-            fs::write(format!("{RESULTS}/{}.log", node.name()), journal)?;
+        Some(("reinstall", name)) => {
+            owner.lab.reinstall(name)?;
+            rent(owner, name)
         }
+        _ => bail!("unknown request: {request}"),
+    }
+}
+
+fn save_journals(lab: &Lab) -> Result<()> {
+    for node in lab.nodes().iter().filter(|node| node.is_running()) {
+        let journal = node.sh("journalctl --no-pager")?;
+        fs::write(format!("{RESULTS}/{}.log", node.name()), journal)?;
     }
     Ok(())
 }
