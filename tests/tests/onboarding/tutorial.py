@@ -33,7 +33,9 @@ STORY = """
 """
 ESSENTIAL = {"begin", "soak_briefly", "add_archive", "start_ordering", "lead_on_vps1", "power_off_primary", "update"}
 COMMANDS = {
-    command.step: command for name in ["guide", "certificates", "backups", "restore", "secrets"] for command in commands(name, page(name))
+    command.step: command
+    for name in ["guide", "certificates", "backups", "restore", "secrets"]
+    for command in commands(name, page(name))
 }
 PATIENCE_SECONDS = 400
 # How long a command is repeated for its other lines, once it has printed the first.
