@@ -41,6 +41,8 @@ PATIENCE_SECONDS = 400
 # How long a command is repeated for its other lines, once it has printed the first.
 GRACE_SECONDS = 45
 PROMPT = b"[y/N] "
+# Git's progress.
+OVERWRITTEN = re.compile(rb"[^\r\n]*\r(?![\r\n])")
 CTRL_C = b"\x03"
 
 
@@ -87,7 +89,7 @@ class Run:
                         child.stdin.write(b"y\n")
                         output += b"y\n"
                     end = output.rfind(b"\n") + 1
-                    self.log(output[logged:end].decode(errors="replace"))
+                    self.log(OVERWRITTEN.sub(b"", output[logged:end]).decode(errors="replace"))
                     logged = end
                 if is_to_interrupt and is_to_interrupt():
                     child.stdin.write(CTRL_C)

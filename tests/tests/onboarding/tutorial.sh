@@ -63,6 +63,7 @@ END
 # It also stands in for ntfy.
 start_git_host() {
     git init --quiet --bare -b main notes.git
+    touch "$alerts"
     setsid -f "$lab/git-host.py" "$DESK" ~/host >log 2>&1
     eventually curl -fsS https://git.example.org/notes.git/HEAD
 }
