@@ -100,7 +100,7 @@ apply:
       rm -f /etc/systemd/system/mariadb.service.wants/windlass-backups-dump.service
       {%- endif %}
   - label: turn PostgreSQL's archive on or off
-    when: /etc/windlass/backups/node.json
+    when: /usr/local/lib/windlass/archive-wal
     run: windlass-backups trim-archive
 
 watch:
