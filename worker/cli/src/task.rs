@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result};
 use clap::Args;
 use windlass_model::ids::{ClusterName, ComponentName, NodeName};
 use windlass_operations::remote_worker::{WorkerLink, has_worker};
@@ -55,6 +55,7 @@ pub(super) fn run(session: &Session<'_>, global: &Global, args: RunArgs) -> Resu
     task::run(session, &options, Some(&retry))
 }
 
+/// Follows the roll, so it omits the worker's reply, which tells how to do that.
 pub(super) fn retry(
     session: &Session<'_>,
     global: &Global,
@@ -63,10 +64,11 @@ pub(super) fn retry(
 ) -> Result<ExitCode> {
     let given = std::env::var_os("WINDLASS_CONFIG").map(PathBuf::from);
     if let Some(config) = given.or_else(|| worker_checkout::config_path(global)) {
-        worker::retry(session.output, &config, Some(cluster))?;
+        worker::request_retry(&config, Some(cluster))?;
     } else if has_worker(session) {
-        let status = WorkerLink::open(session)?.windlass(&["retry".into(), cluster.into()])?;
-        ensure!(status == 0, "the worker does not repeat the roll");
+        WorkerLink::open(session)?
+            .windlass_output(&["retry".into(), cluster.into()])
+            .context("the worker does not repeat the roll")?;
     } else {
         // In the task's session, a roll would take the first Ctrl-C for the second.
         let session = Session::new(global, session.output);

@@ -7,6 +7,7 @@ use anyhow::Context as _;
 use windlass_operations::console::Console as _;
 use windlass_operations::copies::builds;
 use windlass_operations::runtime::runtime;
+use windlass_report::report::message::Message;
 use windlass_service::config::{self, Config};
 use windlass_service::daemon;
 use windlass_service::telemetry;
@@ -67,6 +68,11 @@ pub(super) fn health(output: &Output, path: &Path) -> anyhow::Result<Exit> {
 }
 
 pub(super) fn retry(output: &Output, path: &Path, cluster: Option<&str>) -> anyhow::Result<Exit> {
+    output.text(&output.layout().message(&request_retry(path, cluster)?));
+    Ok(Exit::Done)
+}
+
+pub(super) fn request_retry(path: &Path, cluster: Option<&str>) -> anyhow::Result<Message> {
     let config = read_without_keys(path)?;
     let cluster = match (cluster, config.clusters.as_slice()) {
         (Some(name), _) => name.parse()?,
@@ -76,9 +82,7 @@ pub(super) fn retry(output: &Output, path: &Path, cluster: Option<&str>) -> anyh
             anyhow::bail!("name one of the worker's clusters: {}", names.join(", "))
         }
     };
-    let reply = runtime()?.block_on(daemon::operator_requests::retry(&config, &cluster))?;
-    output.text(&output.layout().message(&reply));
-    Ok(Exit::Done)
+    runtime()?.block_on(daemon::operator_requests::retry(&config, &cluster))
 }
 
 pub(super) fn accept(output: &Output, path: &Path, commit: Option<String>) -> anyhow::Result<Exit> {
