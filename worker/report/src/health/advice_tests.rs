@@ -364,6 +364,32 @@ fn only_a_lasting_fault_of_an_application_opens_its_alert_without_a_delay() {
 }
 
 #[test]
+fn planned_work_on_an_application_opens_no_alert_until_it_is_abandoned_or_overdue() {
+    for (exits, minutes, opens) in [
+        ([75, 75], 10, false),
+        ([75, 1], 10, true),
+        ([75, 75], 16, true),
+    ] {
+        let mut tracker = AlertTracker::default();
+        for (exit, start) in exits.into_iter().zip([0, minutes * 60]) {
+            let mut facts = facts(Vec::new());
+            facts.watches = vec![application(
+                "jobs",
+                "vps1",
+                exit,
+                "1: cause: web is stopped",
+            )];
+            for second in [0, 5, 10, 90] {
+                let now = jiff::Timestamp::from_second(start + second).unwrap();
+                tracker.advance(&HealthReport::of(&facts), now, SignedDuration::from_mins(1));
+            }
+        }
+        let is_open = tracker.alerts.values().any(|alert| alert.is_open);
+        assert_eq!(is_open, opens, "{exits:?} {minutes}");
+    }
+}
+
+#[test]
 fn an_application_s_alert_names_the_cause_and_is_news_only_with_another() {
     let of = |on: &str, line: &str| {
         let mut facts = facts(Vec::new());

@@ -352,8 +352,10 @@ impl<'a> Group<'a> {
                 && facts.any_reply(standing, |reply| reply.said.is_err()))
         });
         let is_lasting = |fault| matches!(fault, Watch(reading) if reading.is_lasting);
+        let is_planned = |fault| matches!(fault, Watch(reading) if reading.is_planned);
         match root {
             Watch(_) if self.faults().any(is_lasting) => AlertDelay::None,
+            Watch(_) if self.roots.iter().copied().all(is_planned) => AlertDelay::Converging,
             Service(standing) if facts.is_converging(standing) => AlertDelay::Converging,
             Service(_) | Vitals(_) => AlertDelay::Short,
             Zone(zone) if zone.not_answering().is_empty() => AlertDelay::Short,

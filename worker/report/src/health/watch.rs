@@ -15,6 +15,8 @@ const LONGEST_VALUE: usize = 40;
 const LONGEST_REMARK: usize = 300;
 /// The exit status with which an application's check reports a lasting fault.
 const LASTING: i32 = 2;
+/// The same for a fault that is part of planned work.
+const PLANNED: i32 = 75;
 
 #[derive(Debug, Clone)]
 pub struct WatchReading {
@@ -32,6 +34,8 @@ pub struct WatchReading {
     pub(super) cause: Option<String>,
     /// The node has seen the fault repeat itself, as in a crash loop.
     pub(super) is_lasting: bool,
+    /// A command is at work on the application, as in a move of its data.
+    pub(super) is_planned: bool,
     pub(super) state: HealthState,
     /// A command's output, which no notification quotes.
     pub(super) seen: String,
@@ -68,6 +72,7 @@ impl WatchReading {
             application: application.map(|name| (name, ApplicationState::UNKNOWN)),
             cause: None,
             is_lasting: false,
+            is_planned: false,
             state: HealthState::Unknown,
             seen: String::new(),
             value: String::new(),
@@ -111,6 +116,7 @@ impl WatchReading {
             *state = ApplicationState::of_probe(exit, output);
             reading.cause = applications::cause(output);
             reading.is_lasting = exit == Some(LASTING) && reading.cause.is_some();
+            reading.is_planned = exit == Some(PLANNED) && reading.cause.is_some();
         }
         if reading.options.value.is_some() {
             let ValueOutput { value, remark } = ValueOutput::parse(line)?;
