@@ -35,6 +35,7 @@ use super::{Exit, examples};
 const COMMITS_BACK: u32 = 20;
 
 /// Where the repository, the keys and the state are.
+#[derive(Clone)]
 pub struct CheckoutPaths {
     pub repo: PathBuf,
     /// The SSH key for the nodes. `None`: the SSH agent and the default files.
@@ -65,6 +66,11 @@ impl Checkout {
             cache: PipelineCache::default(),
             cancel: CancellationToken::new(),
         }
+    }
+
+    /// For the steps that clean up after this session was cancelled.
+    pub(crate) fn uncancelled(&self) -> Self {
+        Self::new(self.paths.clone(), self.shared_console())
     }
 
     pub fn console(&self) -> &dyn Console {

@@ -39,7 +39,7 @@ struct TaskPlan {
 struct StepGroup {
     prepare: Vec<TaskStep>,
     run: Vec<TaskStep>,
-    /// They follow a failure in `run`.
+    /// They follow a failure or an interruption in `run`.
     recover: Vec<TaskStep>,
     /// Its failure does not fail the task.
     optional: bool,
@@ -195,10 +195,29 @@ impl<'a> PlannedRun<'a> {
             }
         }
         let status = self.steps(&group.run, None).await;
-        if status != 0 {
-            self.steps(&group.recover, None).await;
+        if status != 0 && !group.recover.is_empty() {
+            Box::pin(self.recover(&group.recover)).await;
         }
         status
+    }
+
+    /// Only a further signal ends these steps, because they start what the others have stopped.
+    async fn recover(&mut self, steps: &[TaskStep]) {
+        let (session, output) = (self.session.uncancelled(), self.session.console());
+        if let Err(error) = runner::cancel_on_signals(&session) {
+            output.error(&format!("warning: cannot handle signals: {error}"));
+        }
+        if self.session.cancel.is_cancelled() {
+            output.error("Interrupted. Starting the stopped services again; please wait.");
+        }
+        let mut recovery = PlannedRun {
+            session: &session,
+            reread: self.reread.take(),
+            id: self.id.clone(),
+            ..*self
+        };
+        recovery.steps(steps, None).await;
+        self.reread = recovery.reread;
     }
 
     async fn steps(&mut self, steps: &[TaskStep], stage: Option<TaskStage>) -> u8 {
