@@ -13,6 +13,7 @@ from windlass_stacks import definitions, lock
 from windlass_stacks.errors import StepError
 from windlass_stacks.rendered import Server
 from windlass_stacks.status import socket as status_socket, status
+from windlass_stacks.swarm.spec import SERVICE, STACK
 from windlass_stacks.swarm.verdicts import Problem
 
 
@@ -61,8 +62,10 @@ class Versions(Tables):
         self.enterContext(mock.patch.object(status.services, "deployed", {"shop_web_vps2": deployed(web)}.get))
         self.enterContext(mock.patch.object(status, "_crashes", return_value=None))
 
-        def judge(here, problem):
+        def judge(here, problem, redirected=(), is_moving=False):
             with (
+                mock.patch.object(status.activity.docker, "find", return_value=[{"Labels": it} for it in redirected]),
+                mock.patch.object(status.activity, "is_under_way", return_value=is_moving),
                 mock.patch.object(status.instances, "containers", lambda of: of in here),
                 mock.patch.object(status, "_problem", return_value=problem),
             ):
@@ -72,5 +75,10 @@ class Versions(Tables):
             ("nothing runs here", [], None, (0, "-")),
             ("only Redis does", [redis], None, (0, "1")),
             ("Redis runs nowhere", [], Problem("is not running"), (1, "1: cause: redis is not running")),
+            ("a move has stopped it", [], Problem("is stopped"), [], True, (75, "1: cause: redis is stopped")),
+            ("a move excuses no crash loop", [], Problem("crashed", is_lasting=True), [], True, (2, "1: cause: redis crashed")),
+            ("another stack runs on a copy", [redis], None, [{STACK: "blog", SERVICE: "web"}], (0, "1")),
         ]
         self.check(judge, rows)
+        code, line = judge([redis], None, [{STACK: "shop", SERVICE: "redis"}])
+        self.assertRegex(f"{code} {line}", "^1 .*redis runs on moved data.*stacks move shop")

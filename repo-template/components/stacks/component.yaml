@@ -299,9 +299,15 @@ tasks:
     run: windlass-stacks accept "$stack"
   move:
     description: Copy a stack's data to the node or storage for which a roll was refused, and repeat that roll. Old volumes stay.
-    args: { stack: *stack }
+    args:
+      stack: *stack
+      share:
+        description: Move these volumes, separated by commas, to the shared folder before you push their `x-shared`.
+        type: text
+        pattern: '[A-Za-z0-9_.,-]+'
+        example: uploads
     input:
-      plan: exec windlass-stacks move-plan "$stack"
+      plan: exec windlass-stacks move-plan "$stack" --share="$share"
       run: exec windlass-stacks move-input
     prepare: exec windlass-stacks move-step
     confirm: The services now stop, until the last changes are copied and they start on the other storage.

@@ -57,6 +57,7 @@ def _parser() -> argparse.ArgumentParser:
     of_stack["logs"].add_argument("-f", "--follow", action="store_true")
     of_stack["logs"].add_argument("--failed", action="store_true", help="the last failed start or job")
     of_stack["logs"].add_argument("--build", metavar="TAG", help="the build of the image with this tag")
+    of_stack["move-plan"].add_argument("--share", default="", metavar="VOLUMES")
     of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
     of_stack["job"].add_argument("--timer", action="store_true")
     for verb in ("database-plan", "database-input", "database-step"):
@@ -93,7 +94,7 @@ def _run(arguments: argparse.Namespace) -> int:
         case "job":
             jobs.trigger(load(arguments.stack).select(arguments.service)[0], arguments.timer)
         case "move-plan":
-            move.plan(arguments.stack)
+            move.plan(arguments.stack, arguments.share)
         case "move-input" | "move-step":
             move.step(is_input=arguments.verb == "move-input")
         case "database-plan":

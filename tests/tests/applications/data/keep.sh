@@ -105,7 +105,7 @@ accept blog
 fails roll
 names 'volume at /data does not have' 'volume at /uploads does not have'
 fails move blog
-names 'stays stopped'
+names 'blog is DOWN: web stays stopped'
 fails windlass run stacks restart blog web
 names 'without its data'
 edit blog /command:/d

@@ -64,14 +64,15 @@ fails windlass run stacks move wiki </dev/null
 names comparing 'wiki_tidy, wiki_web' 'not run'
 is "$before" containers vps1
 
-step "Ctrl-C in the final copy"
+step "after Ctrl-C in the final copy, the stack runs on its old data"
 set -m
 move >../output 2>&1 </dev/null &
 set +m
 eventually grep -q 'last changes' ../output
 kill -INT -- "-$!"
-eventually grep 'Repeat this command' ../output
-is '' containers vps1 wiki
+if wait $!; then fail 'the move ignored Ctrl-C'; fi
+grep 'starting web again' ../output
+is_whole
 
 step "if the roll does not use the copy, the stack returns to its old data, and the copy is void"
 edit wiki s/vps2/vps1/
@@ -86,13 +87,29 @@ names 'To move it'
 
 step "a rollback does not serve the old data, and the command brings the new data back"
 fails move
-names 'former files are in' 'web stays stopped'
-is '' containers vps1 wiki
-fails windlass run stacks restart wiki
-names 'outdated data'
-move
+names 'former files are in' 'The data returns to the volume wiki_pages on vps1'
 is_whole
 is late inside 'cat /a/late'
+
+step "a volume is shared before its commit, and a failed roll leaves the stack on the copy"
+edit wiki '/entrypoint/d; s/vps2/vps1/'
+roll
+windlass run stacks move wiki share=pages --yes
+is_whole
+is 75 on vps1 'windlass-stacks status wiki >&2; echo $?'
+edit wiki 's/pages: {}/pages: { x-shared: true }/; s|command: \[busybox|entrypoint: [sh, -c, "echo later >/a/late; false"]\n    &|'
+fails roll
+names 'exited with status 1'
+is_whole
+is later on vps2 'cat /srv/shared/wiki/pages/late'
+
+step "after a revert, the command copies it back"
+edit wiki '/entrypoint/d; s/{ x-shared: true }/{}/'
+commit
+move
+is_whole
+is later on vps1 'cat /var/lib/docker/volumes/wiki_pages/_data/late'
+on vps1 'windlass-stacks status wiki'
 
 step "the uploads in two nodes' containers are merged, and x-node chooses among their databases"
 stack blog <<'END'
@@ -101,7 +118,6 @@ services:
   web: { <<: *app, ports: ["9002:8000"] }
   api: { <<: *app, ports: ["9003:8000"] }
 END
-edit wiki '/entrypoint/d; s/vps2/vps1/'
 roll
 is - on vps2 'windlass-stacks status wiki'
 for node in $NODES; do

@@ -3,7 +3,7 @@
 import json
 import os
 import sys
-from contextlib import redirect_stdout
+from contextlib import nullcontext, redirect_stdout
 from dataclasses import replace
 
 from windlass_lib import docker
@@ -13,6 +13,7 @@ from .. import lock
 from ..definitions import load, node
 from ..errors import StepError
 from ..handover import instances
+from ..move import activity
 from ..move.copy import tell
 from ..move.plan import State
 from ..roll import manual, updates
@@ -60,6 +61,12 @@ def step(stack: str, source: str, is_input: bool) -> None:
     order, move = json.loads(os.environ["WINDLASS_STEP"]), _known(stack)
     if not is_input:
         sys.stdin.read()
+    with nullcontext() if order["verb"] == Verb.TRY_SCHEMA else activity.announced([stack]):
+        _carry_out(order, move, source, is_input)
+
+
+def _carry_out(order: Json, move: DatabaseMove, source: str, is_input: bool) -> None:
+    stack = move.stack
     match Verb(order["verb"]):
         case Verb.TRY_SCHEMA | Verb.SEND as verb:
             _send(move, source, is_trial=verb is Verb.TRY_SCHEMA)

@@ -131,7 +131,7 @@ def steps(move: DatabaseMove, stack: Stack, here: str, may_replace: bool) -> Jso
     (server,) = stack.select(move.server)
     others = [service for service in stack.services if service is not server and service.kind != "job"]
     starts = [step(Verb.START, service.nodes, service.name) for service in (server, *others)]
-    stopped = "Services may still be stopped. Repeat this command, or see `windlass help moving-in`."
+    stopped = f"{stack.name} may be DOWN. Correct the error above, and run `windlass run stacks move-database {stack.name}`"
     group = {
         # An interrupted run may have stopped the server.
         "prepare": [starts[0], copy(Verb.TRY_SCHEMA)],

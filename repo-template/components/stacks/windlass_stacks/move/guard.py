@@ -6,13 +6,14 @@ from dataclasses import asdict, replace
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
+from ..definitions import is_rollback, node
 from ..errors import StepError
 from ..roll.update_plan import Update
 from ..storage import consent, refusals
 from ..storage.refusals import Refusal
 from ..swarm import records, services, spec
 from ..swarm.spec import DIGEST, KIND, MOVING, STACK
-from . import plan as move_plan
+from . import plan as move_plan, redirect_plan
 from .plan import Move
 
 RECORD = "move"
@@ -61,6 +62,16 @@ def review(updates: list[Update], found: list[Refusal]) -> list[Refusal]:
     return [replace(refusal, is_movable=refusal in movable) for refusal in left]
 
 
+def redirected(wanted: Json) -> Json:
+    """A release whose move is unfinished or rolled back runs on the copy. A commit that reverts a finished move is refused."""
+    recorded = known()
+    if not move_plan.stale_for(wanted, recorded):
+        return wanted
+    own = [found for found in lasting_specs() if found["Labels"][STACK] == wanted["Labels"][STACK]]
+    is_unfinished = any(move_plan.redirections(found) or MOVING in found["Labels"] for found in own)
+    return redirect_plan.redirected(wanted, recorded, node()) if is_unfinished or is_rollback() else wanted
+
+
 def before_start(update: Update) -> None:
     """Also in a rollback, which passes no other guard."""
     recorded = known()
@@ -89,10 +100,11 @@ def stop(running: Json, existing: Json | None, may_resume: bool) -> None:
 
 
 def resume(existing: Json) -> bool:
-    """Returns whether it starts."""
-    stopped = existing["Spec"]
-    before = json.loads(stopped["Labels"].pop(MOVING))
+    """Returns whether it starts, which it does only with the newest copy of its data."""
+    stopped = redirect_plan.redirected(existing["Spec"], known(), node())
+    labels = dict(stopped["Labels"])
+    before = json.loads(labels.pop(MOVING))
     if not before or move_plan.stale_for(stopped, known()):
         return False
-    services.apply(stopped | {"Labels": stopped["Labels"] | {DIGEST: before["digest"]}, "Mode": before["mode"]}, existing)
+    services.apply(stopped | {"Labels": labels | {DIGEST: before["digest"]}, "Mode": before["mode"]}, existing)
     return True

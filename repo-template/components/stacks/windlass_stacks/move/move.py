@@ -1,73 +1,102 @@
-"""The task `move`: copies the data that a refused roll would have left behind. Each step may be interrupted and repeated."""
+"""The task `move`: copies the data that a roll would leave behind. Each step may be interrupted and repeated."""
 
 import json
 import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import redirect_stdout, suppress
+from contextlib import nullcontext, redirect_stdout, suppress
 from dataclasses import replace
 
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
 from .. import lock
-from ..definitions import Service, load, load_all, node
+from ..definitions import load, node
 from ..errors import StepError
 from ..images import prefetch
 from ..keep import guard as keep_guard, keep
 from ..keep.plan import Keep
 from ..roll import manual, update_plan, updates
-from ..storage import consent, guard, volume_plan
+from ..storage import consent, guard
 from ..storage.plan import name_of
 from ..swarm import jobs, services, spec, verdicts
-from ..swarm.spec import KIND, MOVING, STACK
-from . import copy as move_copy, folders as move_folders, guard as move_guard, plan as move_plan, steps_plan as move_steps_plan
+from ..swarm.spec import KIND, STACK
+from . import (
+    activity,
+    copy as move_copy,
+    folders as move_folders,
+    guard as move_guard,
+    plan as move_plan,
+    redirect_plan,
+    starts,
+    steps_plan as move_steps_plan,
+)
 from .copy import tell
 from .plan import Move, State
-from .steps_plan import Pass, Verb
+from .steps_plan import Goal, Pass, Verb, Work
 
 ANNOUNCEMENTS = {Pass.COPY: "copying", Pass.COMPARE: "comparing", Pass.FILES: "copying the last changes of"}
 
 
-def _defined() -> dict[tuple[str, str], Service]:
-    """Dependencies first."""
-    return {(stack.name, service.name): service for stack in load_all() for service in stack.services}
-
-
-def plan(stack: str) -> None:
-    """It covers all stacks of the refused commit, which can only be rolled as a whole."""
-    known, defined = move_guard.known(), _defined()
-    mounted = {name: volume_plan.mounted(service, node().shared_folder).values() for name, service in defined.items()}
-    returns = [move.back for move in known if any(move_plan.is_stale(move, *entry) for entry in mounted.items())]
-    returns = [move for move in returns if stack in move.stacks]
-    moves = returns or [move for move in known if move.state is not State.USED]
-    keeps = [] if returns else keep.waiting()
-    stacks = {name for move in moves for name in move.stacks} | {
-        name for entry in keeps for name in (entry.stack, entry.new_stack)
-    }
+def plan(stack: str, share: str = "") -> None:
+    """`share` lists the volumes that a later commit gives `x-shared`."""
+    goal, moves, keeps = (Goal.SHARE, _to_share(stack, share.split(",")), []) if share else _unfinished(stack)
+    stacks = {name for move in moves for name in move.stacks}
+    stacks |= {name for entry in keeps for name in (entry.stack, entry.new_stack)}
+    if share and not moves:
+        print("{}")
+        return
     if stack not in stacks:
         raise StepError(
             f"no data of {load(stack).name} is waiting to be moved. Push the change to its volumes or `x-node` first, "
             f"and run this after the refusal. `windlass run stacks restart {stack}` starts it if it is stopped"
         )
     sharing = [name for name in node().sharing if name in services.ready_nodes().values()]
-    _admit(moves, keeps, sharing, bool(returns))
+    if goal is Goal.RETRY:
+        tell(f"{stack} runs on the copy, so the roll is repeated. If the newest commit lacks the change, the data returns.")
+    else:
+        _admit(moves, keeps, sharing, goal)
     keeping = keep.admit() if keeps else None
-    for move in returns:
+    for move in moves if goal is Goal.RETURN else []:
         tell(f"The move was rolled back, so the data returns to {move.target}.")
         move_guard.save(move)
-    returning = [service for service in defined.values() if returns and service.stack in stacks and service.kind != "job"]
-    print(json.dumps(move_steps_plan.steps(moves, node().name, sharing, returning, keeping)))
+    affected = [service for service in starts.defined().values() if service.stack in stacks]
+    print(json.dumps(move_steps_plan.steps(Work(goal, moves, node().name, sharing, affected, starts.used(), keeping))))
 
 
-def _admit(moves: list[Move], keeps: list[Keep], sharing: list[str], is_return: bool) -> None:
+def _to_share(stack: str, keys: list[str]) -> list[Move]:
+    """A move that an earlier run has completed keeps its state."""
+    settled = {move.key: move for move in move_guard.known() if move.is_settled}
+    moves = [move for key in dict.fromkeys(keys) if (move := redirect_plan.to_shared(load(stack), key, node()))]
+    refused = {move.key: move.refusals for move in move_guard.known()}
+    return [settled.get(move.key, replace(move, refusals=refused.get(move.key, ()))) for move in moves]
+
+
+def _unfinished(stack: str) -> tuple[Goal, list[Move], list[Keep]]:
+    """What waits for a roll covers all stacks of the refused commit, which can only be rolled as a whole."""
+    stale = [move for move in starts.stale() if stack in move.stacks]
+    returns = [move_plan.way_back(move, starts.used()) for move in stale]
+    waiting = [move for move in move_guard.known() if move.state is not State.USED]
+    waiting, keeps = [move for move in waiting if all(move.key != back.key for back in returns)], keep.waiting()
+    redirected = {key for found in move_guard.lasting_specs() for key in move_plan.redirections(found)}
+    is_served = all(move.key in redirected for move in stale) and not starts.stopped({stack})
+    has_waiting = any(stack in move.stacks for move in waiting) or any(entry.new_stack == stack for entry in keeps)
+    match goal := move_steps_plan.goal_of(bool(stale), is_served, has_waiting):
+        case Goal.RETURN:
+            return goal, returns, []
+        case Goal.RETRY:
+            return goal, stale, []
+    return goal, waiting, keeps
+
+
+def _admit(moves: list[Move], keeps: list[Keep], sharing: list[str], goal: Goal) -> None:
     ended = [key for move in moves for key in move.refusals] + keep.refusal_keys()
     # Services that were stopped for a copy out of their containers can only start by way of this task.
     has_begun = keep_guard.held() or (keeps and not moves and all(entry.is_settled for entry in keeps))
-    if not is_return and not has_begun and (others := consent.missing_besides(ended)):
+    if goal is Goal.ROLL and not has_begun and (others := consent.missing_besides(ended)):
         raise StepError("the roll would be refused again. Correct or accept these changes first", others)
-    ready, defined = services.ready_nodes().values(), _defined()
+    ready, defined = services.ready_nodes().values(), starts.defined()
     for move in moves:
         for name in (name for name in move_steps_plan.ends(move, sharing) if name not in ready):
             raise StepError(f"{name or 'GlusterFS'} is down or not set up yet. Roll out new nodes and roles before the move")
@@ -94,6 +123,12 @@ def step(is_input: bool) -> None:
     if not is_input:
         sys.stdin.read()
     order = json.loads(os.environ["WINDLASS_STEP"])
+    if move_steps_plan.is_due(order, move_guard.known(), os.environ["WINDLASS_RUN"], bool(keep_guard.held())):
+        with activity.announced(order["stopped"]) if "stopped" in order else nullcontext():
+            _carry_out(order, is_input)
+
+
+def _carry_out(order: Json, is_input: bool) -> None:
     match Verb(order["verb"]):
         case Verb.SEND | Verb.RECEIVE | Verb.COPY_HERE as verb if is_input == (verb is not Verb.COPY_HERE):
             _copy(verb, Pass(order["step"]), move_plan.parse(order["move"]))
@@ -106,18 +141,25 @@ def step(is_input: bool) -> None:
         case Verb.RELEASE:
             keep.release()
         case Verb.FREEZE:
-            _freeze([move_plan.parse(move) for move in order["moves"]])
+            _freeze([move_plan.parse(move) for move in order["moves"]], order["is_sharing"])
         case Verb.PLACE:
             _place(move_plan.parse(order["move"]), order["is_return"])
+        case Verb.SWITCH:
+            starts.switch(order["keys"], {*order["stopped"]}, order["is_sharing"])
         case Verb.CHECK_USE:
-            for move in (move for move in move_guard.known() if move.state is not State.USED):
+            unused = [move for move in move_guard.known() if move.state is not State.USED] + starts.stale()
+            for move in (move for move in unused if move.key in order["keys"]):
                 raise StepError(f"the roll started nothing with {move.target}. Does the newest commit still have that change?")
+        case Verb.TURN_BACK:
+            starts.turn_back([move for move in starts.stale() if move.key in order["keys"]])
         case Verb.RESTART:
-            existing = services.deployed(_defined()[order["stack"], order["service"]].swarm_name(node().name))
+            existing = services.deployed(starts.defined()[order["stack"], order["service"]].swarm_name(node().name))
             if not existing or spec.is_stopped(existing["Spec"]):
                 manual.restart(order["stack"], order["service"])
         case Verb.RESUME:
-            _resume()
+            starts.resume({*order["stopped"]})
+        case Verb.FINISH:
+            starts.finish({*order["stacks"]})
 
 
 def _copy(verb: Verb, step: Pass, move: Move) -> None:
@@ -152,7 +194,8 @@ def _measure(verb: Verb, move: Move) -> None:
                 prefetch.try_on(move.target.node, [image])
 
 
-def _freeze(moves: list[Move]) -> None:
+def _freeze(moves: list[Move], is_sharing: bool) -> None:
+    """No refusal has recorded a move to the shared folder that comes before its commit."""
     for existing in _affected(moves):
         updates.require_unpaused(name_of(existing["Spec"])[0])
         if jobs.is_running(existing):
@@ -160,7 +203,8 @@ def _freeze(moves: list[Move]) -> None:
             if not verdicts.has_ended(jobs.await_end(existing["Spec"]["Name"])):
                 raise StepError(f"the job {existing['Spec']['Name']} is still running")
     with lock.exclusive():
-        if {move.key for move in moves} - {move.key for move in move_guard.known() if not move.is_settled}:
+        settled = {move.key: move.is_settled for move in move_guard.known()}
+        if any(settled.get(move.key, not is_sharing) for move in moves):
             raise StepError("another roll or move has made this one obsolete")
         for move in moves:
             # If the services return to the source, no earlier consent may let a roll use the outdated copy.
@@ -205,25 +249,3 @@ def _place(move: Move, is_return: bool) -> None:
             move_guard.forget(earlier)
         move_guard.save(replace(frozen, state=State.USED if is_return else State.COPIED))
     tell(f"The copy is verified. The old data stays in {move.source}.")
-
-
-def _resume() -> None:
-    """Starts what the task has stopped, on the storage that it had."""
-    with lock.exclusive():
-        for move in move_guard.known():
-            if move.state is not State.USED:
-                move_guard.save(replace(move, state=State.WANTED))
-        order = {name: index for index, name in enumerate(_defined())}
-        for existing in sorted(docker.find("services", label=MOVING), key=lambda found: order.get(name_of(found["Spec"]), 0)):
-            stack, name = name_of(existing["Spec"])
-            kept = [entry.target for entry in keep_guard.known().keeps if entry.is_settled and entry.user == (stack, name)]
-            is_stale = move_plan.stale_for(existing["Spec"], move_guard.known())
-            if move_guard.resume(existing):
-                tell(f"{stack}: starting {name} again, with {'its data' if kept else 'its former storage'}")
-            elif kept and not is_stale:
-                tell(f"{existing['Spec']['Name']} stays stopped: it would not find its data in {kept[0]}. Push a correction.")
-            else:
-                tell(
-                    f"{stack}: {name} stays stopped, because the new storage may have newer data. "
-                    f"Push a correction, or copy the data back with `windlass run stacks move {stack}`."
-                )

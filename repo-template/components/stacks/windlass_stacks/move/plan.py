@@ -1,5 +1,6 @@
 """Decides which data can be moved, and which of its two copies a service may start with. No I/O."""
 
+import json
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import StrEnum, auto
@@ -8,7 +9,7 @@ from windlass_lib.docker import Json
 
 from ..roll.update_plan import Update
 from ..storage.plan import Layout, Medium, is_within, name_of, place_of
-from ..swarm.spec import container_of, on_node
+from ..swarm.spec import REDIRECTED, container_of, on_node
 
 
 @dataclass(frozen=True, order=True)
@@ -34,7 +35,7 @@ class Location:
 
 
 class State(StrEnum):
-    # A roll was refused. Only the source counts.
+    # A roll was refused, or the copy has begun. Only the source counts.
     WANTED = auto()
     # Its services are stopped for the final copy.
     FROZEN = auto()
@@ -51,7 +52,7 @@ class Move:
     # Stack and name of the services that change sides, also under their former names.
     users: tuple[tuple[str, str], ...]
     state: State = State.WANTED
-    # The run of the task that has frozen it.
+    # The run of the task that has frozen it, or that is to copy the data back.
     run: str = ""
     # The keys of the refusals that it ends.
     refusals: tuple[str, ...] = ()
@@ -89,11 +90,21 @@ def location(mount: Json, node_name: str) -> Location | None:
     return Location(node_name, place.path) if node_name else None
 
 
+def node_of(spec: Json) -> str:
+    """Empty if Swarm chooses."""
+    prefix, constraints = on_node("")[0], spec["TaskTemplate"].get("Placement", {}).get("Constraints") or []
+    return next((entry.removeprefix(prefix) for entry in constraints if entry.startswith(prefix)), "")
+
+
 def locations(spec: Json) -> dict[str, Location]:
     """By the path in the container."""
-    prefix, constraints = on_node("")[0], spec["TaskTemplate"].get("Placement", {}).get("Constraints") or []
-    node_name = next((entry.removeprefix(prefix) for entry in constraints if entry.startswith(prefix)), "")
-    return {mount["Target"]: found for mount in container_of(spec).get("Mounts", []) if (found := location(mount, node_name))}
+    mounts = container_of(spec).get("Mounts", [])
+    return {mount["Target"]: found for mount in mounts if (found := location(mount, node_of(spec)))}
+
+
+def redirections(spec: Json) -> set[str]:
+    """The keys of the moves whose copies it uses in place of what its definition names."""
+    return set(json.loads(container_of(spec).get("Labels", {}).get(REDIRECTED, "[]")))
 
 
 def uses(spec: Json, storage: Location) -> bool:
@@ -114,6 +125,14 @@ def is_stale(move: Move, name: tuple[str, str], mounted: Iterable[Location]) -> 
 
 def stale_for(spec: Json, known: list[Move]) -> list[Move]:
     return [move for move in known if is_stale(move, name_of(spec), locations(spec).values())]
+
+
+def way_back(move: Move, used: list[Move]) -> Move:
+    """From the newest copy, because the data may have moved on since."""
+    for later in used:
+        if later.source == move.target and later.target != move.source and {*later.users} & {*move.users}:
+            return way_back(replace(move, target=later.target), [other for other in used if other != later])
+    return move.back
 
 
 def needed(updates: list[Update], deployed: list[Json], known: list[Move]) -> list[Move]:
@@ -174,7 +193,9 @@ def after_start(move: Move, spec: Json, previous: list[Json]) -> Move | None:
     if move.is_settled and uses(spec, move.target):
         return replace(move, state=State.USED)
     if move.state is State.USED:
-        leaves_target = uses(spec, move.source) or any(uses(old, move.target) for old in previous)
+        # A rollback would bring a redirected service back to the source.
+        had_target = any(uses(old, move.target) and move.key not in redirections(old) for old in previous)
+        leaves_target = uses(spec, move.source) or had_target
         return None if is_user and leaves_target else move
     # A service that stays with the source starts in the same roll as those that leave it.
     if must_stop(spec, move) and (is_user or move.state is State.FROZEN):

@@ -31,7 +31,7 @@ _guarding = threading.Lock()
 def plan(service: Service, node_name: str = "") -> Update:
     """By default for this node, or for the service's first node if it may not run here."""
     node_name = node_name or (node().name if service.may_run_here else service.nodes[0])
-    wanted = references.provide_spec(service, images.resolve(service), node_name)
+    wanted = move_guard.redirected(references.provide_spec(service, images.resolve(service), node_name))
     return Update(service, wanted, services.deployed(wanted["Name"]), node_name)
 
 

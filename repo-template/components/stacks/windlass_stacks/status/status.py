@@ -9,6 +9,7 @@ from windlass_lib.docker import DockerError, Json
 
 from ..definitions import Service, Stack, node, version_of
 from ..handover import instances
+from ..move import activity
 from ..swarm import jobs, records, services, verdicts
 from ..swarm.verdicts import Problem
 from . import crash_plan, crashes, health, logs
@@ -48,11 +49,15 @@ def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
                 name = f"the job {service.name}" if service.kind == "scheduled" else service.name
                 detail = problem.detail and service.mask(f"{service.name} {problem.detail}")
                 problems.append(replace(problem, summary=f"{name} {problem.summary}", detail=detail))
+        if not problems and not updating and not only_local:
+            problems = activity.unfinished(stack.name)
         if not problems and not updating and _runs_only_elsewhere(stack):
             version = ELSEWHERE
     except DockerError as error:
         problems = [Problem("Docker cannot be queried", str(error))]
     code = verdicts.gate_status(problems) if only_local else verdicts.exit_status(problems)
+    if code == 1 and not only_local and activity.is_under_way(stack.name):
+        code = activity.PLANNED
     return code, verdicts.status_line(version, problems)
 
 
@@ -98,7 +103,7 @@ def _problem(service: Service) -> Problem | None:
     if not existing:
         return Problem("is not deployed")
     if reason := verdicts.why_stopped(existing):
-        return Problem("is stopped", reason)
+        return Problem(reason)
     problem = jobs.problem(service, existing) if service.kind == "scheduled" else _shortfall(service, existing)
     # Another node reports what happened there, unless it is down.
     if problem and services.ready_nodes().get(problem.node_id) in {*service.nodes} - {node().name}:

@@ -22,7 +22,9 @@ POSTGRESQL = "windlass.postgresql"
 PAUSED = "windlass.paused"
 # The service is stopped for the task `move`.
 MOVING = "windlass.moving"
-# That task has yet to copy the data out of its stopped containers.
+# On containers: the moves whose copies they use, although their definition names the sources.
+REDIRECTED = "windlass.redirected"
+# The task `move` has yet to copy the data out of its stopped containers.
 HELD = "windlass.held"
 # This constraint also stops global services, and jobs that a timer starts.
 NOWHERE = "node.id==paused"
