@@ -33,6 +33,35 @@ guess_django_behind_a_proxy() {
     has sites/shop.yaml '{ path: /ping }'
 }
 
+guess_which_volumes_the_nodes_share() {
+    local volumes=(--volume uploads:/app/uploads --volume state:/app/state)
+    dockerfile shop
+    commit shop
+    node 2
+    node 3
+    sed -i 's/edge, web/&, swarm/' cluster/nodes/*
+    sed -i 's/order: .*/order: [vps1, vps2, vps3]/' cluster/cluster.yaml
+    printf 'components: { swarm: { vars: { network: lan } }, gluster: { vars: { network: lan } } }\n' >>cluster/cluster.yaml
+    commit cluster
+    add shop "${volumes[@]:0:2}"
+    lacks x-shared
+    again
+    sed -i 's/edge, web/&, gluster/' cluster/nodes/*
+    windlass component add gluster
+    commit cluster
+    add shop "${volumes[@]:0:2}"
+    said 'uploads is shared between the nodes'
+    lacks x-node
+    service web | grep -F '"type":"shared"'
+    again
+    add shop "${volumes[@]}"
+    [ "$(grep -c x-shared cluster/stacks/shop/compose.yaml)" = 1 ]
+    compose 'x-node: vps1'
+    again
+    add shop "${volumes[@]:0:2}" --node vps2
+    lacks x-shared
+}
+
 guess_rails() {
     application ledger
     sed -i s/postgresql/trilogy/ shop/config/database.yml

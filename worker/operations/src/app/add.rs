@@ -20,7 +20,7 @@ use super::options::{AppAddition, AppDatabase};
 use super::proposal::{self, AppProject, AppProposal, ClusterTraits, missing};
 use super::sealing::StackSecrets;
 use super::source::{self, AppRecipe, AppSource};
-use super::{import, paths, placement, ports, provenance, site, stored, summary, wiring};
+use super::{import, paths, placement, ports, provenance, site, stored, summary, uploads, wiring};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::remote_worker;
@@ -375,6 +375,7 @@ fn write_stack(
     }
     if let Some(loaded) = model::load_partly(change.snapshot()) {
         wiring::start_first(draft, compose, placement::stack(&loaded, &draft.name))?;
+        uploads::share(draft, compose, &loaded)?;
         change.put(&file, &compose.text);
     }
     if !draft.secrets.values.is_empty() {

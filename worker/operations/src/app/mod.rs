@@ -34,6 +34,7 @@ mod source;
 mod stored;
 mod summary;
 pub mod sync;
+pub(crate) mod uploads;
 mod wiring;
 mod words;
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::compose_syntax::ImageName;
@@ -17,6 +16,7 @@ use super::draft::StackDraft;
 use super::names::label;
 use super::options::AppDatabase;
 use super::summary::kept_folders;
+use super::uploads::is_shareable;
 use super::words::is_match;
 use crate::setup::yaml_edit::{self, scalar};
 
@@ -148,24 +148,7 @@ pub(super) fn start_first(
     compose: &mut ComposeFile,
     stack: &serde_json::Value,
 ) -> Result<()> {
-    const SHAREABLE: &str =
-        r"/(assets|attachments|avatars|media\w*|public\w*|static\w*|\w*uploads?)(/|$)";
     let proposal = draft.proposal;
-    let is_shareable = |folder: &&str| {
-        let is_near = |other: &std::path::PathBuf| {
-            other.starts_with(folder) || Path::new(folder).starts_with(other)
-        };
-        let is_named = is_match(SHAREABLE, folder)
-            && !is_match(
-                r"data|db\b|sqlite",
-                folder.rsplit('/').next().unwrap_or_default(),
-            );
-        (is_named
-            || proposal.uploads.iter().any(|uploads| {
-                uploads == Path::new(folder) || is_near(uploads) && folder.ends_with("/storage")
-            }))
-            && !proposal.database_folders.iter().any(is_near)
-    };
     for name in BTreeSet::from_iter(
         proposal
             .application
@@ -183,7 +166,7 @@ pub(super) fn start_first(
         }
         if draft.args.guesses
             && stack["replacement"][name] == "volume"
-            && folders.iter().all(is_shareable)
+            && folders.iter().all(|folder| is_shareable(proposal, folder))
         {
             let order = vec![("update_config", "{ order: start-first }".to_owned())];
             compose.set_alone(
