@@ -3,8 +3,10 @@
 
 mod dns;
 mod roles;
+mod sharing;
 mod uploads;
 
+use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
@@ -14,12 +16,13 @@ use windlass_report::report::message::Text;
 
 use crate::app::placement::{choose_network, keep_pinned};
 use crate::checkout::Checkout;
-use crate::remote_worker::{self, InstallOptions, WorkerRolls, push_head};
+use crate::remote_worker::{self, InstallOptions, WorkerRolls, is_head_pushed, push_head};
 use crate::setup::change::RepoChange;
 use crate::setup::{git, interruption, yaml_edit};
 use crate::task::{self, TaskOptions};
 use crate::{BuiltInFiles, Exit, backup, drill, pins};
 use roles::RolePlan;
+use sharing::SharingSteps;
 use uploads::{SharedVolume, UploadPlan};
 
 pub struct FailoverOptions {
@@ -63,9 +66,10 @@ pub fn enable(
         true => UploadPlan::default(),
         false => UploadPlan::read(session, &change, &args.share)?,
     };
+    // Also without uploads, so that `app add` can share those of later applications.
     roles.add_storage(
         &before,
-        !uploads.shared.is_empty(),
+        !args.no_share,
         backup::has_data(&before, change.snapshot()),
     );
     args.install.machines = roles.new_workers.iter().map(ToString::to_string).collect();
@@ -139,7 +143,7 @@ impl FailoverSetup<'_> {
     }
 
     fn carry_out(&self, services: RepoChange) -> Result<()> {
-        // No roll of the branch succeeds before this.
+        // The nodes refuse a commit that shares a volume before it is copied.
         self.move_uploads(&self.uploads.unmoved)?;
         services.apply(Some("Add the services for failover"))?;
         self.deploy()?;
@@ -175,28 +179,15 @@ impl FailoverSetup<'_> {
         Ok(())
     }
 
-    /// One task moves the data of all stacks that the commit changes.
     fn move_uploads(&self, volumes: &[SharedVolume]) -> Result<()> {
-        let Some(volume) = volumes.first() else {
-            return Ok(());
-        };
-        self.session.console().note("\nThe next roll is refused until the uploads are copied, which this command then does.");
-        push_head(self.session)?;
-        if self.rolls.follow()? == ExitCode::SUCCESS {
+        if volumes.is_empty() {
             return Ok(());
         }
-        let options = TaskOptions {
-            component: Some("stacks".parse()?),
-            task: Some("move".to_owned()),
-            arguments: vec![volume.stack.clone()],
-            yes: true,
-            ..TaskOptions::default()
-        };
-        let status = interruption::after(|| {
-            task::run(self.session, &options, Some(&|_| self.rolls.retry()))
-        })?;
-        ensure!(status == ExitCode::SUCCESS, "the uploads were not moved");
-        Ok(())
+        sharing::carry_out(&UploadMove {
+            session: self.session,
+            rolls: self.rolls,
+            volumes,
+        })
     }
 
     /// A new store has nothing yet.
@@ -207,6 +198,56 @@ impl FailoverSetup<'_> {
         }
         let status = interruption::after(|| backup::commands::now(self.session))?;
         ensure!(status == ExitCode::SUCCESS, "the first backup has failed");
+        Ok(())
+    }
+}
+
+struct UploadMove<'a> {
+    session: &'a Checkout,
+    rolls: &'a dyn WorkerRolls,
+    volumes: &'a [SharedVolume],
+}
+
+impl SharingSteps for UploadMove<'_> {
+    fn is_pushed(&self) -> Result<bool> {
+        is_head_pushed(self.session)
+    }
+
+    fn push_and_follow(&self) -> Result<bool> {
+        push_head(self.session)?;
+        Ok(self.rolls.follow()? == ExitCode::SUCCESS)
+    }
+
+    fn retry(&self) -> Result<bool> {
+        Ok(self.rolls.retry()? == ExitCode::SUCCESS)
+    }
+
+    fn is_any_local(&self) -> Result<bool> {
+        Ok(!uploads::still_local(self.session, self.volumes)?.is_empty())
+    }
+
+    fn copy(&self) -> Result<()> {
+        let mut keys: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for volume in uploads::still_local(self.session, self.volumes)? {
+            keys.entry(&volume.stack).or_default().push(&volume.key);
+        }
+        for (stack, keys) in keys {
+            let options = TaskOptions {
+                component: Some("stacks".parse()?),
+                task: Some("move".to_owned()),
+                arguments: vec![
+                    format!("stack={stack}"),
+                    format!("share={}", keys.join(",")),
+                ],
+                yes: true,
+                ..TaskOptions::default()
+            };
+            let status = interruption::after(|| task::run(self.session, &options, None))?;
+            ensure!(
+                status == ExitCode::SUCCESS,
+                "the uploads of {stack} were not moved"
+            );
+        }
         Ok(())
     }
 }

@@ -12,6 +12,7 @@ use windlass_model::model::compose_syntax::is_backend;
 use windlass_report::report::message::Text;
 
 use crate::app::placement::stack;
+use crate::app::uploads::is_plain_volume;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::login::Login;
@@ -32,7 +33,7 @@ enum VolumeContent {
 pub(super) struct SharedVolume {
     pub(super) stack: String,
     file: String,
-    key: String,
+    pub(super) key: String,
 }
 
 impl fmt::Display for SharedVolume {
@@ -63,10 +64,8 @@ impl UploadPlan {
                     file: stack.file.to_string(),
                     key: key.clone(),
                 };
-                let is_plain = ["name", "external", "driver_opts"]
-                    .iter()
-                    .all(|key| settings[key].is_null());
-                match contents.get(&volume.to_string()).filter(|_| is_plain) {
+                let found = contents.get(&volume.to_string());
+                match found.filter(|_| is_plain_volume(settings)) {
                     None => {}
                     Some(_) if settings["x-shared"] == true => plan.unmoved.push(volume),
                     Some(VolumeContent::Uploads) => plan.shared.push(volume),
@@ -89,7 +88,7 @@ impl UploadPlan {
 
     pub(super) fn notes(&self) -> Vec<Text> {
         let moved = self.unmoved.iter().chain(&self.shared).map(|volume| {
-            format!("{volume} moves to shared storage, so that every node can run its services. {} is down from the last copy until its roll.", volume.stack)
+            format!("{volume} moves to shared storage, so that every node can run its services. {} is down during the final copy.", volume.stack)
         });
         let kept = self.kept.iter().map(|(volume, content)| match content {
             VolumeContent::Database => format!("{volume} stays on one node, because it has a database."),
@@ -97,6 +96,16 @@ impl UploadPlan {
         });
         moved.chain(kept).map(|note| Text::told(&note)).collect()
     }
+}
+
+/// The volumes that a node's release still keeps on that node.
+pub(super) fn still_local<'v>(
+    session: &Checkout,
+    volumes: &'v [SharedVolume],
+) -> Result<Vec<&'v SharedVolume>> {
+    let contents = survey(session, &*RepoChange::open(session)?.model()?)?;
+    let is_local = |volume: &&SharedVolume| contents.contains_key(&volume.to_string());
+    Ok(volumes.iter().filter(is_local).collect())
 }
 
 /// By Docker's names.

@@ -15,6 +15,6 @@ pub(crate) use git_remote::{push, remote};
 pub use link::WorkerLink;
 pub use options::InstallOptions;
 pub use rolls::WorkerRolls;
-pub(crate) use rolls::push_head;
+pub(crate) use rolls::{is_head_pushed, push_head};
 pub(crate) use workers::ROLE;
 pub use workers::has_worker;

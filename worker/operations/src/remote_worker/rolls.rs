@@ -21,11 +21,16 @@ pub trait WorkerRolls {
     fn settle(&self) -> Result<Exit>;
 }
 
-/// Returns whether an earlier command had pushed the commit, so that the cause of its failure may be gone.
-pub(crate) fn push_head(session: &Checkout) -> Result<bool> {
+pub(crate) fn is_head_pushed(session: &Checkout) -> Result<bool> {
     let repo = session.repo();
     let pushed = format!("refs/remotes/{}/{}", remote(repo), current_branch(repo)?);
-    let is_repeated = git::run(repo, &["merge-base", "--is-ancestor", "HEAD", &pushed]).is_ok();
-    push(repo).context("cannot push. If the branch has moved, run `git pull --rebase`")?;
+    Ok(git::run(repo, &["merge-base", "--is-ancestor", "HEAD", &pushed]).is_ok())
+}
+
+/// Returns whether an earlier command had pushed the commit, so that the cause of its failure may be gone.
+pub(crate) fn push_head(session: &Checkout) -> Result<bool> {
+    let is_repeated = is_head_pushed(session)?;
+    push(session.repo())
+        .context("cannot push. If the branch has moved, run `git pull --rebase`")?;
     Ok(is_repeated)
 }
