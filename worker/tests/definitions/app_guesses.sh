@@ -41,13 +41,13 @@ guess_which_volumes_the_nodes_share() {
     node 3
     sed -i 's/edge, web/&, swarm/' cluster/nodes/*
     sed -i 's/order: .*/order: [vps1, vps2, vps3]/' cluster/cluster.yaml
+    windlass component add swarm gluster
     printf 'components: { swarm: { vars: { network: lan } }, gluster: { vars: { network: lan } } }\n' >>cluster/cluster.yaml
     commit cluster
     add shop "${volumes[@]:0:2}"
     lacks x-shared
     again
     sed -i 's/edge, web/&, gluster/' cluster/nodes/*
-    windlass component add gluster
     commit cluster
     add shop "${volumes[@]:0:2}"
     said 'uploads is shared between the nodes'
