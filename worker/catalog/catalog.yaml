@@ -388,3 +388,33 @@ fixes:
     after: "0.4.0"
     kind: other
     problem: the firewall makes `rabbitmqctl list_queues` time out
+  - id: rabbitmq-4
+    components: [rabbitmq]
+    after: "0.5.0"
+    kind: other
+    problem: on Debian 13, the broker never bootstraps, and a new password hangs
+  - id: crash-after-healthy-start
+    components: [stacks]
+    after: "0.5.0"
+    kind: other
+    problem: a release that crashes after a healthy start counts as deployed, and one slow health check can roll back a good one
+  - id: stopped-by-move
+    components: [stacks]
+    after: "0.5.0"
+    kind: other
+    problem: a failed or interrupted move of data leaves the application stopped
+  - id: galera-at-boot
+    components: [galera]
+    after: "0.5.0"
+    kind: other
+    problem: after a reboot, the database of a cluster with one node waits for the worker
+  - id: etcd-repair
+    components: [etcd]
+    after: "0.5.0"
+    kind: other
+    problem: members with different keys go unnoticed, and cannot be repaired
+  - id: dns-readiness
+    components: [dns-failover]
+    after: "0.5.0"
+    kind: other
+    problem: an edge without the mesh or its database stays in DNS
