@@ -324,6 +324,8 @@ suites:
       - worker/model/src/release
       - worker/model/src/stored/
       - worker/node/
+      - worker/service/src/members/interrupt.sh
+      - worker/service/src/members/step_bytes.sh
       - worker/adapters/src/node/
       - worker/adapters/src/ports
       - worker/adapters/src/secrets/registry.rs
@@ -593,6 +595,7 @@ suites:
       - repo-template/components/backup
       - repo-template/components/stacks/
       - tests/compat/
+      - tests/lab/webhook.py
       - tests/tests/kept
       - worker/engine/src/regression/baseline.rs
       - worker/engine/src/stored/
@@ -1208,7 +1211,12 @@ suites:
     image: stack
     tests:
       - "windlass-tests::e2e members::databases::"
+      - "windlass-tests::e2e members::galera::a_single_node_"
     inputs:
+      - repo-template/components/etcd/
+      - repo-template/components/postgresql/
+      - tests/tests/members/galera.rs
+      - tests/tests/members/steps.sh
       - repo-template/components/databases/
       - repo-template/components/db-proxy/
       - repo-template/components/galera/
@@ -1400,6 +1408,7 @@ suites:
     tests: ["windlass-tests::e2e onboarding::dns_failover::"]
     inputs:
       - repo-template/components/bind-
+      - repo-template/components/db-proxy/haproxy.cfg.tera
       - repo-template/components/dns-failover/
       - repo-template/components/haproxy/haproxy.cfg.tera
       - tests/lab/dns-provider.sh

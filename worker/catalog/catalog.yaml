@@ -414,7 +414,7 @@ fixes:
     kind: other
     problem: members with different keys go unnoticed, and cannot be repaired
   - id: dns-readiness
-    components: [dns-failover]
+    components: [db-proxy, dns-failover]
     after: "0.5.0"
     kind: other
     problem: an edge without the mesh or its database stays in DNS
