@@ -99,7 +99,7 @@ create_boots() {
 
 # Without root, as dns-failover asks.
 proxy_has_both() {
-    [ "$(echo 'show stat -1 2 -1' | runuser -u nobody socat - UNIX:/run/windlass-db-proxy/stats | grep -c ,UP,)" = 3 ]
+    runuser -u nobody -- curl -s --unix-socket /run/windlass-db-proxy/readiness http://proxy/ | grep -x 'mariadb=1 postgresql=1'
 }
 
 # count_boot NUMBER: both databases accept writes, and have the rows of all earlier boots.

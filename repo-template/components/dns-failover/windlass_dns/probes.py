@@ -1,11 +1,12 @@
 """The probes of the edges, the mesh and the databases."""
 
-import csv
 import os
+import re
 import socket
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import cycle, islice
+from pathlib import Path
 
 from . import plan
 
@@ -13,9 +14,7 @@ from . import plan
 INTERVAL = 3
 # Each engine's port, and what makes it send a byte. PostgreSQL answers an SSLRequest.
 GREETINGS = {"mariadb": (3306, b""), "postgresql": (5432, bytes.fromhex("0000000804d2162f"))}
-PROXY_STATISTICS = "/run/windlass-db-proxy/stats"
-# Each engine's backend in the component db-proxy.
-BACKENDS = {"mariadb": "one", "postgresql": "postgresql"}
+PROXY_READINESS = Path("/run/windlass-db-proxy/readiness")
 # What follows a DNS query's ID: no flags and one question. What follows its name: type TXT, class IN.
 QUERY_HEADER = bytes.fromhex("0000 0001 0000 0000 0000")
 QUERY_TYPE = bytes.fromhex("0010 0001")
@@ -56,21 +55,17 @@ def databases(engines: Sequence[str]) -> dict[str, bool]:
 
     The proxy's own checks tell, because MariaDB logs each greeting without a login, and may block its sender.
     """
-    if not engines:
+    # An earlier db-proxy runs without this socket. A stopped one has no folder.
+    if not engines or (PROXY_READINESS.parent.exists() and not PROXY_READINESS.exists()):
         return {}
-    try:
-        with socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(INTERVAL)
-            connection.connect(PROXY_STATISTICS)
-            connection.sendall(b"show stat -1 2 -1\n")
-            with connection.makefile() as lines:
-                usable = {row["# pxname"] for row in csv.DictReader(lines) if row.get("act") not in (None, "0")}
-    except PermissionError:
-        # An earlier db-proxy admits only root.
-        return {}
-    except OSError:
-        usable = set()
-    return {engine: BACKENDS[engine] in usable for engine in engines}
+    answer = ""
+    with suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(INTERVAL)
+        connection.connect(str(PROXY_READINESS))
+        connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        with connection.makefile() as lines:
+            answer = lines.read()
+    return {engine: bool(re.search(rf"\b{engine}=[1-9]", answer)) for engine in engines}
 
 
 def text_record(servers: Sequence[str], name: str) -> str:
