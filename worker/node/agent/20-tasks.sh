@@ -40,7 +40,7 @@ set -- sh -eu "$_in/script" "$@"
 [ "$_limit" = 0 ] && _kill=5 || { _kill=10 && set -- perl -e "$_supervisor" 4 "$@"; }
 # Also without a limit: `timeout` makes the process group that task-end stops.
 [ -e "$_in/terminal" ] || exec timeout -k "$_kill" "$_limit" "$@"
-[ "$_limit" = 0 ] || exec timeout --foreground -k "$_kill" "$_limit" "$@"
+[ "$_limit" = 0 ] || exec timeout --foreground "$_limit" "$@"
 exec "$@"'
 
 start_task() { # only the task gets standard error: this shell would add "Terminated" when it is stopped
