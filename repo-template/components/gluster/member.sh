@@ -201,6 +201,7 @@ join() {
     retry 90 peers_are_ready "$1" || echo "going on without the peers that are not connected"
     # add-brick marks the volume for healing seconds before the peers learn of the brick. If their self-heal daemons
     # run in between, they discard the mark, and the brick stays empty. set_options turns them on again.
+    trap 'set_options; exit 143' TERM
     if [ "$(count)" -gt 1 ]; then retry 60 volume set shared cluster.self-heal-daemon off; fi
     retry 120 add_brick "$1" || { set_options; return 1; }
     set_options

@@ -96,11 +96,18 @@ async fn a_transfer_counts_as_work(bench: &Bench) {
         ("-60 transfer", true),
         ("-60 transfer.service", true),
         ("-60 daemon", false),
-        ("120 daemon", true),
+        // A new process of another service is not the step's.
+        ("120 daemon", false),
     ] {
         let script = format!("set -- {arguments}\n{STEP_BYTES}");
         let (_, printed) = bench.nodes.run(&bench.name, &script, 10).await.unwrap();
         let bytes: u64 = printed.trim().parse().unwrap();
         assert_eq!(bytes >= 50 << 20, counts, "{arguments}: {bytes}");
     }
+    let own = format!("head -c 50M /dev/zero >/var/tmp/copy; set -- 120 daemon\n{STEP_BYTES}");
+    let (_, printed) = bench.nodes.run(&bench.name, &own, 30).await.unwrap();
+    assert!(
+        printed.trim().parse::<u64>().unwrap() >= 50 << 20,
+        "{printed}"
+    );
 }

@@ -42,13 +42,16 @@ impl StallWatch {
     /// Runs beside the step, which ends with a failure when it is interrupted.
     pub(super) async fn run<N: NodeWriter>(&self, nodes: &N, host: &dyn StepHost) -> Infallible {
         let (began, mut work) = (Instant::now(), StepWork::default());
+        // An interruption can miss, as between two commands, and is then repeated.
+        let mut gives_way = false;
         loop {
             sleep(INTERVAL).await;
             let age = began.elapsed();
             if let Some(bytes) = self.bytes(nodes, age).await
                 && work.is_stalled(age, bytes)
-                && host.gives_way(&self.component).await
+                && (gives_way || host.gives_way(&self.component).await)
             {
+                gives_way = true;
                 self.interrupt(nodes, &self.node).await;
                 if let Some(inviter) = &self.inviter {
                     self.interrupt(nodes, inviter).await;
