@@ -43,6 +43,7 @@ class Swarm:
         self.deployed, self.records, self.data, self.staged, self.acknowledged = {}, {}, {}, {}, []
         self.roll_fails = self.is_shared_broken = False
         self.runs = self.rolls = 0
+        self.dies = ""
         for module, name, fake in self.fakes():
             contexts.enter_context(mock.patch.object(module, name, fake))
         contexts.enter_context(mock.patch.dict(os.environ))
@@ -168,9 +169,13 @@ class Swarm:
         for step in steps:
             try:
                 self.write()
+                if [self.dies] in (step["nodes"], step.get("peer", {}).get("nodes")):
+                    raise StepError(f"{self.dies} is unreachable")
                 self.step(step)
             except StepError as error:
                 return str(error)
+            except SystemExit:
+                break
         return ""
 
 
@@ -241,6 +246,14 @@ class Recoveries(unittest.TestCase):
                     swarm.move()
                 self.assert_serves_every_write(swarm)
                 self.complete(swarm, commit, share)
+
+    def test_the_source_serves_again_if_the_target_dies_in_the_final_copy(self):
+        for planner in ("vps1", "vps2"):
+            with self.story("to another node", planner=planner) as (swarm, _, _):
+                swarm.dies = "vps2"
+                with mock.patch.object(move, "node", return_value=replace(SHARING, name=planner)):
+                    self.assertEqual(swarm.move(breaks_at=9), "broken")
+                self.assert_serves_every_write(swarm)
 
     def test_a_planned_move_takes_one_roll(self):
         with self.story("shared as planned") as (swarm, commit, share):

@@ -37,6 +37,8 @@ from .plan import Move, State
 from .steps_plan import Goal, Pass, Verb, Work
 
 ANNOUNCEMENTS = {Pass.COPY: "copying", Pass.COMPARE: "comparing", Pass.FILES: "copying the last changes of"}
+# Windlass ends a recovery at the first step whose exit status is not 0.
+RECOVERED = 3
 
 
 def plan(stack: str, share: str = "") -> None:
@@ -160,6 +162,9 @@ def _carry_out(order: Json, is_input: bool) -> None:
             starts.resume({*order["stopped"]})
         case Verb.FINISH:
             starts.finish({*order["stacks"]})
+        case Verb.FINISH_EARLY:
+            starts.finish({*order["stacks"]})
+            sys.exit(RECOVERED)
 
 
 def _copy(verb: Verb, step: Pass, move: Move) -> None:

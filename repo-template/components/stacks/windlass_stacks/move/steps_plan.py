@@ -50,6 +50,8 @@ class Verb(StrEnum):
     RESUME = auto()
     # Resumes too, and fails if a service is still stopped.
     FINISH = auto()
+    # Finishes and ends the recovery if nothing is left to copy, because the later steps need nodes that may be down.
+    FINISH_EARLY = auto()
 
 
 class Goal(Enum):
@@ -82,6 +84,11 @@ class Work:
         return sorted({service.stack for service in self.services})
 
     @property
+    def starters(self) -> list[str]:
+        """The nodes of which any can start the services. The planning node may be a target that has died."""
+        return sorted({self.here, *(ends(move, self.sharing)[0] for move in self.moves)})
+
+    @property
     def ways_back(self) -> list[Move]:
         """What a failure may have to copy."""
         if self.goal is Goal.RETURN:
@@ -106,6 +113,8 @@ def is_due(order: Json, known: list[Move], run: str, is_held: bool) -> bool:
         return own.get(order["if_returning"], State.USED) is not State.USED
     if "if_returned" in order:
         return any(own.get(key) is State.USED for key in order["if_returned"])
+    if "unless_returning" in order:
+        return not is_held and own.keys().isdisjoint(order["unless_returning"])
     return is_held or "if_held" not in order
 
 
@@ -153,7 +162,7 @@ def _restarts(work: Work) -> list[Json]:
     details = {"stopped": work.stacks, "if_returned": [move.key for move in work.ways_back]}
     lasting = [service for service in work.services if service.kind != "job" and work.ways_back]
     steps = [_step(Verb.RESTART, service.nodes, stack=service.stack, service=service.name, **details) for service in lasting]
-    return [*(step | {"on_each": True} for step in steps), _step(Verb.FINISH, [work.here], stacks=work.stacks)]
+    return [*(step | {"on_each": True} for step in steps), _step(Verb.FINISH, work.starters, stacks=work.stacks)]
 
 
 def _returns(work: Work) -> list[Json]:
@@ -171,7 +180,8 @@ def _recovery(work: Work) -> list[Json]:
     held = {"on_failure": f"{names} is DOWN, and its data is still in its containers. {advice}"}
     *returns, finish = _returns(work)
     return [
-        _step(Verb.RESUME, [work.here], stopped=work.stacks) | down,
+        _step(Verb.RESUME, work.starters, stopped=work.stacks) | down,
+        _step(Verb.FINISH_EARLY, work.starters, stacks=work.stacks, unless_returning=[move.key for move in work.ways_back]),
         *(step | held for step in _out_of_containers(work, if_held=True)),
         *(step | down for step in returns),
         finish,
