@@ -7,13 +7,13 @@ import time
 from dataclasses import replace
 from unittest import mock
 
-from stacks_fixture import CACHE, MIGRATE, NODE, WEB, Tables, shop
+from stacks_fixture import CACHE, MIGRATE, NODE, WEB, Tables, service, shop
 from windlass_stacks import definitions
 from windlass_stacks.errors import StepError
 from windlass_stacks.rendered import Server
 from windlass_stacks.status import crash_plan, crashes, health, release, status
 from windlass_stacks.status.crash_plan import Crash, Kind, Release
-from windlass_stacks.swarm import services, verdicts
+from windlass_stacks.swarm import records, services, verdicts
 
 RELEASE = Release(roll_began=100, healthy=120, providers_healthy=0, tasks=["new"])
 CRASH = Crash(Kind.EXIT, time=150, container="c", task="new", uptime=35)
@@ -63,6 +63,33 @@ class NewCrashes(Tables):
             ("no quorum", WEB, database, mock.Mock(side_effect=StepError("no quorum")), passes),
         ]
         self.check(judge, rows)
+
+    def fails_by_worker(self, verified: dict[str, int], web_image: str) -> bool:
+        """`verified` has the times of web by node. The worker ran from 115 to 150."""
+        worker, web = service("worker", image="shop:2"), service("web", "published", ["vps1", "vps2"], image="shop:2")
+        name = worker.swarm_name("vps1")
+        times = {name: 120} | {web.swarm_name(node): moment for node, moment in verified.items()}
+
+        def deployed(of: str) -> object:
+            return {"Spec": {"TaskTemplate": {"ContainerSpec": {"Image": "shop:2" if of == name else web_image}}}}
+
+        with (
+            mock.patch.object(release, "node", return_value=NODE),
+            mock.patch.object(definitions, "node", return_value=NODE),
+            mock.patch.object(records, "get", return_value=None),
+            mock.patch.multiple(services, deployed=deployed, tasks=lambda _: [{"ID": "new", "Status": {"State": "failed"}}]),
+            mock.patch.multiple(crashes, _known=lambda: {name: [CRASH]}, verified=lambda of: times.get(of, 0)),
+        ):
+            return bool(release._crashed_task(shop(web, worker), worker, 100))
+
+    def test_a_worker_may_exit_until_web_has_migrated(self) -> None:
+        rows = [
+            ("web was healthy later", {"vps1": 130, "vps2": 50}, "shop:2", False),
+            ("its first instance was earlier", {"vps1": 110, "vps2": 140}, "shop:2", True),
+            ("web is still to be replaced", {"vps1": 50, "vps2": 50}, "shop:1", False),
+            ("the roll leaves web alone", {"vps1": 50, "vps2": 50}, "shop:2", True),
+        ]
+        self.check(self.fails_by_worker, rows)
 
     def test_headlines(self) -> None:
         def headline(error, is_out_of_memory):

@@ -1,13 +1,15 @@
 """Fails a roll in which a new container on this node has crashed after it was healthy, although Swarm restarts it."""
 
+import math
 import time
 from contextlib import suppress
 
 from windlass_lib.docker import Json
 
-from ..definitions import Service, Stack, node
+from ..definitions import Service, Stack, node, version_of
 from ..errors import StepError
-from ..swarm import services, verdicts
+from ..swarm import records, services, verdicts
+from ..swarm.spec import container_of
 from . import crash_plan, crashes
 from .crash_plan import Release
 
@@ -37,5 +39,27 @@ def _crashed_task(stack: Stack, service: Service, roll_began: float) -> Json | N
     ended = {task["ID"]: task for task in services.tasks(existing) if verdicts.has_ended(task)} if existing else {}
     providers = [other for other in stack.services if other.name in service.needs or (other.engine and not service.engine)]
     providers_healthy = max((crashes.verified(_swarm_name(other)) for other in providers), default=0)
+    if existing and service.kind == "internal" and not service.engine:
+        providers_healthy = max(providers_healthy, _migrated(stack, service, existing, roll_began))
     crash = crash_plan.of_release(found, Release(roll_began, crashes.verified(name), providers_healthy, ended))
     return ended[crash.task] if crash else None
+
+
+def _migrated(stack: Stack, worker: Service, existing: Json, roll_began: float) -> float:
+    """When the first new web container was healthy, whose entrypoint may migrate. 0 if the roll brings none."""
+    webs = [other for other in stack.services if other.kind == "published" and other.is_main and worker.name not in other.needs]
+    names = {web.swarm_name(name): web for web in webs for name in web.nodes}
+    if moments := [moment for moment in map(crashes.verified, names) if moment >= roll_began]:
+        return min(moments)
+    image = container_of(existing["Spec"])["Image"]
+    return math.inf if any(_is_to_come(web, name, worker, image) for name, web in names.items()) else 0
+
+
+def _is_to_come(web: Service, name: str, worker: Service, worker_image: str) -> bool:
+    if not (existing := services.deployed(name)) or records.get("unverified", name):
+        return True
+    image: str = container_of(existing["Spec"])["Image"]
+    # A moving tag changes only the digest.
+    if web.compose.image == worker.compose.image:
+        return image != worker_image
+    return version_of(image) != version_of(web.compose.image)
