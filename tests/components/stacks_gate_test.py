@@ -64,7 +64,7 @@ class NewCrashes(Tables):
         ]
         self.check(judge, rows)
 
-    def fails_by_worker(self, verified: dict[str, int], web_image: str) -> bool:
+    def fails_by_worker(self, verified: dict[str, int], web_image: str, state: str = "failed") -> bool:
         """`verified` has the times of web by node. The worker ran from 115 to 150."""
         worker, web = service("worker", image="shop:2"), service("web", "published", ["vps1", "vps2"], image="shop:2")
         name = worker.swarm_name("vps1")
@@ -77,7 +77,7 @@ class NewCrashes(Tables):
             mock.patch.object(release, "node", return_value=NODE),
             mock.patch.object(definitions, "node", return_value=NODE),
             mock.patch.object(records, "get", return_value=None),
-            mock.patch.multiple(services, deployed=deployed, tasks=lambda _: [{"ID": "new", "Status": {"State": "failed"}}]),
+            mock.patch.multiple(services, deployed=deployed, tasks=lambda _: [{"ID": "new", "Status": {"State": state}}]),
             mock.patch.multiple(crashes, _known=lambda: {name: [CRASH]}, verified=lambda of: times.get(of, 0)),
         ):
             return bool(release._crashed_task(shop(web, worker), worker, 100))
@@ -90,6 +90,9 @@ class NewCrashes(Tables):
             ("the roll leaves web alone", {"vps1": 50, "vps2": 50}, "shop:2", True),
         ]
         self.check(self.fails_by_worker, rows)
+
+    def test_a_worker_may_exit_with_status_0(self) -> None:
+        self.assertEqual([self.fails_by_worker({}, "shop:2", state) for state in ("complete", "failed")], [False, True])
 
     def test_headlines(self) -> None:
         def headline(error, is_out_of_memory):

@@ -37,6 +37,9 @@ def _crashed_task(stack: Stack, service: Service, roll_began: float) -> Json | N
         return None
     existing = services.deployed(name)
     ended = {task["ID"]: task for task in services.tasks(existing) if verdicts.has_ended(task)} if existing else {}
+    if service.kind == "internal":
+        # Many workers exit with status 0 after some jobs, to be restarted.
+        ended = {key: task for key, task in ended.items() if task["Status"]["State"] != "complete"}
     providers = [other for other in stack.services if other.name in service.needs or (other.engine and not service.engine)]
     providers_healthy = max((crashes.verified(_swarm_name(other)) for other in providers), default=0)
     if existing and service.kind == "internal" and not service.engine:
