@@ -301,13 +301,24 @@ class Recoveries(unittest.TestCase):
             self.assertFalse(activity.is_under_way("shop"))
 
     def test_a_stop_is_planned_only_while_the_task_runs(self):
-        with self.story("shared as planned") as (swarm, _, share):
+        with self.story("renamed") as (swarm, _, share):
             swarm.move(share, breaks_at=5)
             self.assertFalse(activity.is_under_way("shop"))
             swarm.move(share, breaks_at=7, is_killed=True)
             self.assertEqual([activity.is_under_way(name) for name in ("shop", "blog")], [True, False])
             with mock.patch("time.time", return_value=time.time() + activity.LIFETIME):
                 self.assertFalse(activity.is_under_way("shop"))
+
+    def test_a_shared_stack_raises_no_alert_while_the_next_is_copied(self):
+        with self.story("shared as planned") as (swarm, _, share):
+            with activity.announced(["blog"]):
+                began = time.time()
+            with mock.patch("time.time", return_value=began + activity.LIFETIME - 1):
+                swarm.move(share, breaks_at=5)
+            with mock.patch.object(docker, "find", return_value=[{"Labels": {spec.STACK: "blog", spec.SERVICE: "web"}}]):
+                for lifetimes, alerts in ((1.5, 0), (2, 1)):
+                    with mock.patch("time.time", return_value=began + lifetimes * activity.LIFETIME):
+                        self.assertEqual(len(activity.unfinished("blog")), alerts)
 
 
 class Redirections(Tables):

@@ -20,10 +20,15 @@ RENEWAL, LIFETIME = 15, 120
 PLANNED = 75
 
 
+def _stacks() -> list[str]:
+    record = json.loads(records.get(RECORD, "") or "{}")
+    return record["stacks"] if record and abs(time.time() - record["time"]) < LIFETIME else []
+
+
 def _announce(stacks: list[str]) -> None:
-    # Both ends of a copy write it.
+    # Both ends of a copy write it. A stack that was moved just before waits for the same commit.
     with suppress(StepError):
-        records.put(RECORD, "", json.dumps({"stacks": stacks, "time": time.time()}))
+        records.put(RECORD, "", json.dumps({"stacks": sorted({*_stacks(), *stacks}), "time": time.time()}))
 
 
 @contextmanager
@@ -50,9 +55,7 @@ def withdraw() -> None:
 
 def is_under_way(stack: str) -> bool:
     with suppress(StepError):
-        if text := records.get(RECORD, ""):
-            record = json.loads(text)
-            return stack in record["stacks"] and abs(time.time() - record["time"]) < LIFETIME
+        return stack in _stacks()
     return False
 
 
@@ -60,5 +63,8 @@ def unfinished(stack: str) -> list[Problem]:
     """Backups follow the definitions, so they miss what a redirected container of this node writes."""
     found = [container["Labels"] for container in docker.find("containers/json", label=REDIRECTED)]
     names = sorted({labels[SERVICE] for labels in found if labels.get(STACK) == stack})
+    # The advice would undo a move whose commit is about to be pushed, however long the other copies take.
+    if names and is_under_way(stack):
+        return []
     advice = f"`windlass run stacks move {stack}` completes or undoes the move"
     return [Problem(f"{name} runs on moved data, which backups miss; {advice}") for name in names]

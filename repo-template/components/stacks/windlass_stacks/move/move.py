@@ -126,7 +126,8 @@ def step(is_input: bool) -> None:
         sys.stdin.read()
     order = json.loads(os.environ["WINDLASS_STEP"])
     if move_steps_plan.is_due(order, move_guard.known(), os.environ["WINDLASS_RUN"], bool(keep_guard.held())):
-        with activity.announced(order["stopped"]) if "stopped" in order else nullcontext():
+        stacks = order.get("stopped") or order.get("announced")
+        with activity.announced(stacks) if stacks else nullcontext():
             _carry_out(order, is_input)
 
 

@@ -190,7 +190,9 @@ def _recovery(work: Work) -> list[Json]:
 
 def steps(work: Work) -> Json:
     due = [move for move in work.moves if not move.is_settled]
-    live = _live(work, due) + [_step(Verb.MEASURE_CONTAINERS, [name]) for name in work.keeping or []]
+    # Stacks that already run on their shared copies wait for this one.
+    details = {"announced": work.stacks} if work.goal is Goal.SHARE else {}
+    live = _live(work, due, **details) + [_step(Verb.MEASURE_CONTAINERS, [name]) for name in work.keeping or []]
     live = [step | {"on_failure": "Nothing was stopped. Repeating the command continues the copy."} for step in live]
     run = _out_of_containers(work) + _final(work, due, is_return=work.goal is Goal.RETURN)
     keys = [move.key for move in work.moves]
