@@ -286,6 +286,20 @@ class Recoveries(unittest.TestCase):
             self.assertEqual(swarm.move(), "rolled back")
             self.assert_serves_every_write(swarm)
 
+    def test_a_new_service_cannot_use_the_old_volume_while_the_others_run_on_the_copy(self):
+        with self.story("shared as planned") as (swarm, _, share):
+            swarm.move(share)
+            worker = service("worker", nodes=["vps1"], mounts=[UPLOADS], pinned=True)
+            wanted, redirected = built(worker), list(swarm.deployed.values())
+
+            def refused(previous, others):
+                update = Update(worker, wanted, None, "vps1", previous, [wanted, *others])
+                return [refusal.problem for refusal in guard.review([update], [])]
+
+            self.assertRegex(refused([], redirected)[0], "^worker would start with outdated data in the volume shop_uploads")
+            self.assertEqual(refused([wanted], redirected), [], "it has stayed with the source")
+            self.assertEqual(refused([], [built(SPREAD)]), [], "the release names the copy")
+
     def test_the_data_returns_if_the_services_fail_on_the_shared_folder(self):
         with self.story("shared as planned") as (swarm, _, share):
             swarm.is_shared_broken = True

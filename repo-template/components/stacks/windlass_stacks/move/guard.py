@@ -45,6 +45,7 @@ def review(updates: list[Update], found: list[Refusal]) -> list[Refusal]:
     """Returns the refusals that no move has ended, and records the moves that would end them."""
     recorded, wanted = known(), [update.wanted for update in updates]
     found = [*(refusals.of_stale(new, move) for new in wanted for move in move_plan.stale_for(new, recorded)), *found]
+    found += [refusals.of_joining(update.wanted, move) for update in updates for move in move_plan.joined(update, recorded)]
     if not found and not recorded:
         return []
     deployed = lasting_specs()

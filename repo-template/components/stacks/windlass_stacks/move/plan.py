@@ -127,6 +127,14 @@ def stale_for(spec: Json, known: list[Move]) -> list[Move]:
     return [move for move in known if is_stale(move, name_of(spec), locations(spec).values())]
 
 
+def joined(update: Update, known: list[Move]) -> list[Move]:
+    """The moves whose source the service would begin to use, while the others that name it are redirected to the copy."""
+    keys = {key for sibling in update.siblings for key in redirections(sibling)}
+    moves = [move for move in known if move.key in keys and name_of(update.wanted) not in move.users]
+    mounted = [move for move in moves if uses(update.wanted, move.source)]
+    return [move for move in mounted if not any(uses(old, move.source) for old in update.previous)]
+
+
 def way_back(move: Move, used: list[Move]) -> Move:
     """From the newest copy, because the data may have moved on since."""
     for later in used:

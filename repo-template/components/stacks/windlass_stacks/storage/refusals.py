@@ -63,6 +63,16 @@ def of_stale(spec: Json, move: Move) -> Refusal:
     )
 
 
+def of_joining(spec: Json, move: Move) -> Refusal:
+    stack, service = name_of(spec)
+    return Refusal(
+        (stack,),
+        f"joining {service} {move.key} {move.run}",
+        f"{service} would start with outdated data in {move.source}, because the other services run on {move.target}",
+        f"Push the change that names that copy. Or revert this commit, push, and run `windlass run stacks move {stack}` first",
+    )
+
+
 def of_detached(old: Layout, new: Layout, change: Detached) -> Refusal:
     stack, service = name_of(new.spec)
     after = change.after.path if change.after else ""
