@@ -30,7 +30,9 @@ fn folder() -> Option<PathBuf> {
             .map(PathBuf::from)
             .filter(|path| path.is_absolute())
     };
-    let data = absolute("XDG_DATA_HOME").or_else(|| Some(absolute("HOME")?.join(".local/share")));
+    // A follower's HOME is /nonexistent, which a worker with root would otherwise create.
+    let home = absolute("HOME").filter(|home| home.is_dir());
+    let data = absolute("XDG_DATA_HOME").or_else(|| Some(home?.join(".local/share")));
     WORKER_STATE
         .get()
         .cloned()
