@@ -177,16 +177,31 @@ fn the_components_of_an_earlier_build_stay_available_unless_they_are_damaged() {
     assert_has(&checkout.run(RENDER, 1), &["WL244", "another build"]);
 }
 
-#[test]
-fn the_update_of_the_whole_stack_can_be_reviewed_and_hides_no_edit() {
+/// The example `stack` with the components of this archive, updated; and the diff of that update.
+fn updated_stack(archive: &str) -> (Checkout, String) {
     let checkout = Checkout::empty();
     checkout.run("init --example stack .", 0);
-    let archive = root().join("worker/catalog/releases/06-0.4.0.tar.gz");
-    checkout.sh(&format!("cd components; rm -r python-library; names=$(ls | grep -vx git); rm -r $names; tar xzf '{}' $names", archive.display()));
+    let archive = root().join("worker/catalog/releases").join(archive);
+    checkout.sh(&format!(
+        "cd components; names=$(tar tf '{0}' | cut -d/ -f1 | sort -u | grep -Fx \"$(ls)\"); \
+         rm -rf python-library $names; tar xzf '{0}' $names",
+        archive.display()
+    ));
     checkout.commit();
     checkout.run("component update", 0);
-    let alone = checkout.run("diff", 0);
-    assert!(alone.lines().count() <= 300, "{alone}");
+    let diff = checkout.run("diff", 0);
+    (checkout, diff)
+}
+
+#[test]
+fn the_update_of_the_whole_stack_by_one_release_can_be_reviewed() {
+    let (_, diff) = updated_stack("07-0.5.0.tar.gz");
+    assert!(diff.lines().count() <= 300, "{diff}");
+}
+
+#[test]
+fn the_update_of_the_whole_stack_hides_no_edit() {
+    let (checkout, alone) = updated_stack("06-0.4.0.tar.gz");
     checkout.sh("git reset --quiet --hard; git clean --quiet -fd");
     checkout.sh("sed -i '1i # my edit' components/stacks/windlass_stacks/build_plan.py");
     checkout.commit();
