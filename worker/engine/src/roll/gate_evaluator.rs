@@ -241,7 +241,7 @@ impl Record {
 impl GateEvaluator {
     /// Lets a gate that held time out for so many seconds.
     pub fn with_patience(self, patience: u32) -> GateEvaluator {
-        GateEvaluator { patience, ..self }
+        Self { patience, ..self }
     }
 }
 
