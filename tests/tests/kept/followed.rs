@@ -184,7 +184,7 @@ fn read(archive: &Archive) -> Result<()> {
     publish(application.path(), Some("third"))?;
     expect_page(place.node("vps1"), "third").with_context(|| place.log())?;
     wait_until(PATIENCE, || {
-        fs::read_to_string(&notified).is_ok_and(|lines| lines.contains("resolved rolled-back"))
+        fs::read_to_string(&notified).is_ok_and(|lines| lines.contains("resolved roll "))
     })
     .with_context(|| format!("{:?}\n{}", fs::read_to_string(&notified), place.log()))?;
     the_first_sources_are_built_again(&place)
