@@ -1,5 +1,6 @@
 """Which data is moved, which copy counts, and what the real rsync makes of a folder that changes under it."""
 
+import json
 import os
 import socket
 import subprocess
@@ -17,6 +18,7 @@ from windlass_stacks.move.plan import Location, Move, State
 from windlass_stacks.move.steps_plan import Pass
 from windlass_stacks.roll.update_plan import Update
 from windlass_stacks.storage import plan as storage_plan, refusals
+from windlass_stacks.swarm.spec import REDIRECTED, container_of
 
 
 def on(node, *mounts, name="db", kind="internal"):
@@ -66,6 +68,12 @@ class Plans(Tables):
         self.assertTrue(move_plan.stale_for(removed, [replace(move, state=State.USED)]))
 
     def test_which_copy_counts_after_a_start(self):
+        def redirected(*keys):
+            spec = on("vps2", SHARED)
+            container_of(spec)["Labels"][REDIRECTED] = json.dumps(keys)
+            return spec
+
+        onward = "vps2:a :/srv/shared/shop/a"
         self.check(
             move_plan.after_start,
             [
@@ -75,6 +83,8 @@ class Plans(Tables):
                 ("so does its migration", COPIED, on("vps2", A, name="migrate", kind="job"), [], USED),
                 ("another service stays behind", COPIED, on("vps1", A, name="tool"), [], COPIED),
                 ("the service moves on", USED, on("vps3", A), [NEW], None),
+                ("a later move has redirected it", USED, on("", SHARED), [redirected(onward)], None),
+                ("its release still names the source", USED, on("", SHARED), [redirected(MOVE.key, onward)], USED),
                 ("it only gave up the source", USED, on("vps1"), [OLD], USED),
             ],
         )

@@ -27,6 +27,10 @@ class Location:
     def is_volume(self) -> bool:
         return not self.path.startswith("/")
 
+    @property
+    def key(self) -> str:
+        return f"{self.node}:{self.path}"
+
     def contains(self, other: "Location") -> bool:
         return self.node == other.node and is_within(other.path, self.path)
 
@@ -59,7 +63,7 @@ class Move:
 
     @property
     def key(self) -> str:
-        return f"{self.source.node}:{self.source.path} {self.target.node}:{self.target.path}"
+        return f"{self.source.key} {self.target.key}"
 
     @property
     def stacks(self) -> set[str]:
@@ -109,6 +113,11 @@ def redirections(spec: Json) -> set[str]:
 
 def uses(spec: Json, storage: Location) -> bool:
     return any(map(storage.contains, locations(spec).values()))
+
+
+def _names(spec: Json, storage: Location) -> bool:
+    """Whether its definition names that storage, even if a later move has redirected it from there."""
+    return uses(spec, storage) or any(key.startswith(f"{storage.key} ") for key in redirections(spec))
 
 
 def must_stop(spec: Json, move: Move) -> bool:
@@ -202,7 +211,7 @@ def after_start(move: Move, spec: Json, previous: list[Json]) -> Move | None:
         return replace(move, state=State.USED)
     if move.state is State.USED:
         # A rollback would bring a redirected service back to the source.
-        had_target = any(uses(old, move.target) and move.key not in redirections(old) for old in previous)
+        had_target = any(_names(old, move.target) and move.key not in redirections(old) for old in previous)
         leaves_target = uses(spec, move.source) or had_target
         return None if is_user and leaves_target else move
     # A service that stays with the source starts in the same roll as those that leave it.
