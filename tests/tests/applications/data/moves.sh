@@ -96,7 +96,8 @@ edit wiki '/entrypoint/d; s/vps2/vps1/'
 roll
 windlass run stacks move wiki share=pages --yes
 is_whole
-is 75 on vps1 'windlass-stacks status wiki >&2; echo $?'
+# No alert while its commit is due.
+on vps1 'windlass-stacks status wiki'
 edit wiki 's/pages: {}/pages: { x-shared: true }/; s|command: \[busybox|entrypoint: [sh, -c, "echo later >/a/late; false"]\n    &|'
 fails roll
 names 'exited with status 1'
