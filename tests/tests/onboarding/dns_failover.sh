@@ -138,7 +138,7 @@ add www.example.org CNAME www.failover.example.org' doctor
     echo 'retired: soon' >>cluster/nodes/vps3.yaml
     windlass render --out "$PWD/retiring"
     # It may still be among the nodes that run a site.
-    within 0 0 grep -cP '^(?!.*"nodes": ).*vps3' retiring/vps1/etc/windlass/dns-failover/names.json
+    within 0 0 grep -cP '^(?!.*"nodes":).*vps3' retiring/vps1/etc/windlass/dns-failover/names.json
     sed -i 's/, aliases: [a-z.]*//' cluster/cluster.yaml
     within 0 '*delete failover.example.org NS ns-vps3*delete www.example.org CNAME*add www.example.org A 192.0.2.1*' doctor
 }
