@@ -368,6 +368,10 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     /// Looks after the components without a running step, and runs the steps that need not wait.
     async fn look_beside(&self, runner: &StepRunner<'_, N, P>, no_roll: NoRoll<'_>) {
         let mut state = runner.state.lock().await;
+        // That step may have ended just now, and a waiting roll must not find it begun again.
+        if !state.has_overdue_step() {
+            return;
+        }
         let (busy, mut batch) = (state.busy_components(), state.later_batch());
         let observed = self.observe(state.memory, &busy).await;
         let mut looks = looks((self.machines, &observed), self.wanted);

@@ -63,10 +63,13 @@ impl RoundState<'_> {
         LaterBatch::beside(running.collect())
     }
 
-    fn is_look_due(&self) -> bool {
+    pub(super) fn has_overdue_step(&self) -> bool {
         let mut running = self.running.values();
-        Instant::now() >= self.next_look
-            && running.any(|it| it.precedes_roll && it.at.elapsed() >= OVERDUE_AFTER)
+        running.any(|it| it.precedes_roll && it.at.elapsed() >= OVERDUE_AFTER)
+    }
+
+    fn is_look_due(&self) -> bool {
+        Instant::now() >= self.next_look && self.has_overdue_step()
     }
 }
 
