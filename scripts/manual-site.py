@@ -10,8 +10,10 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
+ROOT_PAGES = [page.name for page in ROOT.glob("*.md")]
+TEST_PAGES = sorted(f"tests/{page.name}" for page in ROOT.glob("tests/*.md") if page.name != "README.md")
 # The pages keep their paths, so that their links work in the site as they do in the checkout.
-SOURCES = ["docs", "images", "LICENSE", "tests/README.md", "tests/suites.yaml", *(page.name for page in ROOT.glob("*.md"))]
+SOURCES = ["docs", "images", "LICENSE", "tests/README.md", "tests/suites.yaml", *ROOT_PAGES, *TEST_PAGES]
 # The default preprocessors would rename each README, and expand the braces of templates.
 SETTINGS = """
 book = { title = "Windlass", language = "en" }
@@ -47,7 +49,7 @@ def summary(source: Path) -> str:
         elif (page := os.path.normpath(f"docs/{link}")) not in listed:
             listed.add(page)
             text += folder_chapters(source, page) if (source / page).is_dir() else chapter(source, page)
-    return text + chapter(source, "tests/README.md")
+    return text + chapter(source, "tests/README.md") + "".join(chapter(source, page, "  ") for page in TEST_PAGES)
 
 
 def main(site: Path) -> None:

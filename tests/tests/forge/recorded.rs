@@ -1,5 +1,5 @@
 //! Recorded answers and deliveries of real forges: the clients can read them, and the fakes have
-//! their fields. The recordings are no part of this project; tests/README.md describes their
+//! their fields. The recordings are no part of this project; tests/fixtures.md describes their
 //! folder.
 
 use std::path::{Path, PathBuf};
