@@ -1,5 +1,5 @@
 //! What earlier releases stored still works: clusters from those releases, on machines with their
-//! addresses and keys. tests/README.md describes the archives in `tests/compat`.
+//! addresses and keys. tests/earlier-releases.md describes the archives in `tests/compat`.
 
 mod applications;
 mod archive;
