@@ -435,3 +435,8 @@ fixes:
     after: "0.5.0"
     kind: data
     problem: backups omit the worker's Git repository, which alone has the releases of followed applications
+  - id: connecting-clients
+    components: [db-proxy]
+    after: "0.5.0"
+    kind: other
+    problem: on Debian 13, a client that connects while the database fails over waits for ever, which can hang its application

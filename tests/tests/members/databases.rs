@@ -196,10 +196,24 @@ fn processor_share(node: &Node, unit: &str) -> Result<f64> {
     Ok(percent.sum::<Result<f64, _>>()? / 100.0)
 }
 
+/// Some of these clients are still connecting when the proxy finds the silent writer down. Each must be served or closed.
+fn no_client_hangs(node: &Node) -> Result<()> {
+    let statuses = node.sh(&format!(
+        "for _ in $(seq 40); do
+            (timeout 30 bash -c 'head -c 1 </dev/tcp/{ONE}/3306' >/dev/null 2>&1 && echo 0 || echo $?) &
+            sleep 0.25
+        done; wait"
+    ))?;
+    assert_eq!(statuses.lines().count(), 40);
+    assert!(!statuses.contains("124"), "{statuses}");
+    Ok(())
+}
+
 /// The writer's own clients must lose it too, and MariaDB must come back from a crash undelayed.
 fn partition_and_crash_the_writer(lab: &Lab) -> Result<()> {
     let vps1 = lab.node("vps1");
     vps1.cut()?;
+    no_client_hangs(lab.node("vps2"))?;
     writes_go_to(lab, "vps2", &["vps2", "vps3"])?;
     let told = "journalctl -u windlass-db-health | grep -q 'not in the Primary Component'";
     wait_until(PATIENCE, || vps1.sh(told).is_ok())?;
