@@ -116,8 +116,11 @@ fn matching_refs(state: &State, name: &str) -> Answer {
 fn statuses(state: &State, commit: &str) -> Answer {
     let of_commit = state.statuses.iter().rev().filter(|it| it.commit == commit);
     let statuses = of_commit.map(|it| {
-        let known =
-            json!({ "state": it.state, "description": it.description, "context": it.context });
+        let link = (!it.link.is_empty()).then_some(&it.link);
+        let known = json!({
+            "state": it.state, "description": it.description, "context": it.context,
+            "target_url": link,
+        });
         filled(state.flavour, "status", known)
     });
     Answer::List(statuses.collect())

@@ -45,7 +45,7 @@ fn status(commit: &str, state: &str, context: &str) -> Status {
         state: state.to_owned(),
         description: "changes 2 nodes".to_owned(),
         context: context.to_owned(),
-        link: String::new(),
+        link: "https://windlass.example.org/previews/12".to_owned(),
     }
 }
 
