@@ -17,6 +17,7 @@ from threading import Event, Thread
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "bench"))
 import edge
 
+ADMIN_SOCKET = "/run/haproxy/admin.sock"
 BACKUP = "10.83.0.2"
 INTERVAL = "200ms"
 
@@ -73,9 +74,14 @@ class Instance(ThreadingHTTPServer):
         super().server_close()
 
 
+def has_admin_socket():
+    with socket.socket(socket.AF_UNIX) as admin:
+        return admin.connect_ex(ADMIN_SOCKET) == 0
+
+
 def status(server):
     with socket.socket(socket.AF_UNIX) as admin:
-        admin.connect("/run/haproxy/admin.sock")
+        admin.connect(ADMIN_SOCKET)
         admin.sendall(b"show stat site-app 4 -1\n")
         with admin.makefile() as lines:
             return {row["svname"]: row["status"] for row in csv.DictReader(lines)}[server]
@@ -98,6 +104,8 @@ class Edge(unittest.TestCase):
         self.local = self.enterContext(Instance("127.0.0.1", "local"))
         self.backup = self.enterContext(Instance(BACKUP, "backup"))
         self.enterContext(edge.haproxy(self.config, 80))
+        # HAProxy may listen on its ports before it listens on this socket.
+        self.until(has_admin_socket)
         self.until(lambda: status("vps1") == status("vps2") == "no check", seconds=60)
 
     def new_client(self):
