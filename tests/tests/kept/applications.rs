@@ -44,6 +44,12 @@ fn what_f563fb27_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()>
     read(&Archive::of_applications("f563fb27"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_721128ce_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()> {
+    read(&Archive::of_applications("721128ce"))
+}
+
 /// Without `RELEASE` it only proves that the next release can be recorded.
 #[test]
 #[ignore = "lab: needs root"]

@@ -49,6 +49,18 @@ fn what_f563fb27_left_in_a_message_is_the_baseline() -> Result<()> {
     in_message(&Archive::of("f563fb27"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_721128ce_left_in_the_journal_is_the_baseline() -> Result<()> {
+    in_journal(&Archive::of("721128ce"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_721128ce_left_in_a_message_is_the_baseline() -> Result<()> {
+    in_message(&Archive::of("721128ce"))
+}
+
 pub(super) fn in_journal(archive: &Archive) -> Result<()> {
     let mut place = StoredClusterFixture::restore_from(archive, IN_JOURNAL)?;
     place.configure_with("demo", KEY_FOLDERS)?;

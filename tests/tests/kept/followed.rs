@@ -32,6 +32,12 @@ fn what_f563fb27_left_of_a_followed_application_is_followed_on() -> Result<()> {
     read(&Archive::of_followed("f563fb27"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_721128ce_left_of_a_followed_application_is_followed_on() -> Result<()> {
+    read(&Archive::of_followed("721128ce"))
+}
+
 /// Without `RELEASE` it only proves that the next release can be recorded.
 #[test]
 #[ignore = "lab: needs root"]

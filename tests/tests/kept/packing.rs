@@ -39,10 +39,10 @@ pub(super) fn begin(lab: &Lab, cluster: &Cluster, out: &Path) -> Result<()> {
 }
 
 /// Packs what has changed in the folders of Windlass and in those of `data`. Accounts are left out,
-/// because a later image may number its users differently.
+/// because a later image may number its users differently, and so is Python's bytecode, for its size.
 pub(super) fn nodes(lab: &Lab, data: &str, snapshot: &Path) -> Result<()> {
     let pack = format!(
-        "cd / && find etc usr/local var/lib/windlass* {data} -cnewer run/recording ! -type s \
+        "cd / && find etc usr/local var/lib/windlass* {data} -cnewer run/recording ! -type s ! -name '*.pyc' \
          ! -regex 'etc/\\(passwd\\|group\\|g?shadow\\)-?' -print0 2>/dev/null |
          tar c --sparse --null --no-recursion -T - -f var/tmp/node.tar"
     );
