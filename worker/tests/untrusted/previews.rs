@@ -82,7 +82,7 @@ async fn a_secret_that_is_replaced_is_told_with_fingerprints_and_no_value() {
     std::fs::write(world.dir.path().join("secrets/other_key"), OTHER).unwrap();
     let component = "components/bind-secondary/component.yaml";
     let asked = world.request(1, |world| {
-        world.edit(component, "{ name: xfer_key, make: tsig }", "other_key");
+        world.edit(component, "{ name: xfer_key,", "{ name: other_key,");
         world.edit(component, "secrets.xfer_key", "secrets.other_key");
     });
     let preview = world.look(&asked).await;
