@@ -130,6 +130,7 @@ offers:
     - { port: 8404, on: local }
   # Its statistics name every site and server.
   unauthenticated: [{ port: 8404 }]
+  request_counters: [{ command: /usr/local/lib/windlass/haproxy/count-requests }]
 
 packages: [haproxy, openssl, socat]
 units: [haproxy]
@@ -144,6 +145,8 @@ files:
     when: '[r for r in routes if r.port and r.port in stack_ports and r.health?.path == "/"] | length > 0'
     path: /etc/haproxy/rest.lua
     source: rest.lua
+  - { path: /usr/local/lib/windlass/haproxy/count-requests, source: count-requests.sh, mode: "0755" }
+  - { path: /usr/local/lib/windlass/haproxy/count-requests.awk, source: count-requests.awk }
   - path: /etc/haproxy/hosts.map
     template: hosts.map.tera
   - path: /etc/haproxy/secure-hosts.map
