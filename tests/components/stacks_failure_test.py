@@ -1,6 +1,7 @@
 """Which line of a log names the cause, and when crashes make a service unhealthy."""
 
 from dataclasses import replace
+from datetime import UTC, datetime
 
 from stacks_fixture import CACHE, MIGRATE, WEB, Tables
 from windlass_stacks import definitions
@@ -90,6 +91,35 @@ class Logs(Tables):
             rows.append((name, [(TIME, text.removeprefix(">")) for text in texts], True, marked))
         rows.append(("an error that it survived", [("2026-01-01T09:00:00Z", "KeyError: 1"), (TIME, "OSError: 2")], True, 1))
         self.check(log_plan.first_error, [*rows, ("no log", [], True, None)])
+
+    def test_the_last_error(self) -> None:
+        def last(texts: list[str]) -> str | None:
+            lines = [("2026-01-01T09:00:00Z", "FATAL: long ago"), *((TIME, text) for text in texts)]
+            index = log_plan.last_error(lines, datetime(2026, 1, 1, 9, 58, tzinfo=UTC))
+            return None if index is None else lines[index][1]
+
+        traceback = ["Traceback (most recent call last):", '  File "/app/views.py", line 1, in order']
+        rows = [
+            ("the later of two", ["KeyError: 1", "KeyError: 2", '"POST /orders HTTP/1.1" 500 9'], "KeyError: 2"),
+            ("before a vaguer one", ["KeyError: 1", "upstream failed"], "KeyError: 1"),
+            (
+                "an exception of any name",
+                ["KeyError: 1", *traceback, "shop.OutOfStock: 7", "ERROR /orders"],
+                "shop.OutOfStock: 7",
+            ),
+            ("a full log", [f"ERROR number {number}" for number in range(1000)], "ERROR number 999"),
+            ("only an old one", ["[INFO] listening"], None),
+        ]
+        self.check(last, rows)
+
+    def test_an_error_does_not_quote_a_request(self) -> None:
+        rows = [
+            ("a query", 'KeyError at "/orders?card=4111&x=1" now', 'KeyError at "/orders?…" now'),
+            ("a token", "ERROR GET /reset/a8f3k2m9x7c1v5b4n6/done", "ERROR GET /reset/*/done"),
+            ("one with dots", "ERROR GET /login/eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJh.c2ln", "ERROR GET /login/*"),
+            ("a file and a question", "Is /app/order_confirmation.py there? No", "Is /app/order_confirmation.py there? No"),
+        ]
+        self.check(log_plan.without_requests, rows)
 
     def test_the_message_of_a_program_that_quit(self) -> None:
         def message(texts: list[str]) -> int | None:

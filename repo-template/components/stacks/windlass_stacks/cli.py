@@ -56,6 +56,7 @@ def _parser() -> argparse.ArgumentParser:
     of_stack["logs"].add_argument("-n", "--tail", type=int, default=100)
     of_stack["logs"].add_argument("-f", "--follow", action="store_true")
     of_stack["logs"].add_argument("--failed", action="store_true", help="the last failed start or job")
+    of_stack["logs"].add_argument("--last-error", action="store_true", help="only that line; keeps the log for --failed")
     of_stack["logs"].add_argument("--build", metavar="TAG", help="the build of the image with this tag")
     of_stack["move-plan"].add_argument("--share", default="", metavar="VOLUMES")
     of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
@@ -85,6 +86,8 @@ def _run(arguments: argparse.Namespace) -> int:
             return release.judge(load_all(), arguments.seconds)
         case "logs" if arguments.build is not None:
             print(logs.of_build(arguments.stack, arguments.build))
+        case "logs" if arguments.last_error:
+            queries.show_last_error(load(arguments.stack))
         case "logs" if arguments.failed:
             queries.show_failures(arguments.stack, arguments.service)
         case "logs":

@@ -1,6 +1,7 @@
 """Finds the line of a log that names the cause. A program reports it early, and then logs its shutdown. No I/O."""
 
 import re
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
@@ -10,6 +11,8 @@ Line = tuple[str, str]
 
 # An older error did not end the container.
 LAST_MOMENTS = timedelta(seconds=30)
+# An older error did not fail the requests of a soak.
+SOAK = timedelta(minutes=2)
 # The limits of the build logs of one stack.
 KEPT_BUILDS = 20
 BUILD_AGE = timedelta(days=90)
@@ -20,6 +23,9 @@ CREDENTIAL = re.compile(
     r"|((?:password|passwd|secret|token|_key)(?:=|[\"']?: ?(?=[\"']))[\"']?)(?!\$\{)[^\s\"'&;,]+",
     re.IGNORECASE,
 )
+# What an error may quote of a visitor's request: its query, and segments of its path that look like tokens.
+QUERY = re.compile(r"(?<=[\w/])\?[^\s\"']+")
+TOKEN = re.compile(r"(?<=/)(?=[\w.=-]*\d)[\w.=-]{16,}")
 NOISE = re.compile(
     r"^.{0,60}?(\b(WARN|WARNING|INFO|DEBUG|NOTICE)\b|(?i:warning:|deprecated:|\[(warn|warning|info|note|notice|[wi])\]))"
     r"|level\"?[=:] ?\"?(warn|info|debug)|HTTP/[\d.]+\" \d|^\s+(at|from|File|raise|throw) "
@@ -47,6 +53,36 @@ PHP_FPM = "PHP message: "
 
 def without_credentials(text: str) -> str:
     return CREDENTIAL.sub(lambda found: f"{found[1] or found[2]}***", text)
+
+
+def without_requests(text: str) -> str:
+    return TOKEN.sub("*", QUERY.sub("?…", text))
+
+
+def rank(text: str) -> int:
+    """Of an error's line; 0 for an exception."""
+    if PYTHON_EXCEPTION.match(text):
+        return 0
+    return next((rank for rank, pattern in enumerate(ERRORS) if pattern.search(text)), len(ERRORS))
+
+
+def last_error(lines: Sequence[Line], since: datetime) -> int | None:
+    """The index of the last of the clearest errors."""
+    start = sum(time < f"{since:%Y-%m-%dT%H:%M:%S}" for time, _ in lines)
+
+    def error_from(index: int) -> int | None:
+        offset = first_error(lines[index:])
+        return None if offset is None else index + offset
+
+    if (first := error_from(start)) is None:
+        return None
+    clearest = rank(lines[first][1])
+
+    def is_past_the_last(index: int) -> bool:
+        error = error_from(index)
+        return error is None or rank(lines[error][1]) > clearest
+
+    return error_from(bisect_left(range(len(lines)), True, start + 1, key=is_past_the_last) - 1)
 
 
 def first_error(lines: Sequence[Line], has_ended: bool = False) -> int | None:

@@ -5,6 +5,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
+from datetime import UTC, datetime
 
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
@@ -16,7 +17,9 @@ from ..handover import instances
 from ..images import images
 from ..swarm import jobs, services, verdicts
 from ..swarm.spec import SERVICE, STACK
-from . import logs
+from . import log_plan, logs
+
+SEARCHED_LINES = 1000
 
 
 def _sources(stack: Stack, name: str) -> Iterator[tuple[Service, Json]]:
@@ -51,6 +54,23 @@ def show_logs(stack_name: str, name: str, tail: int, follow: bool) -> None:
         follower.start()
     for follower in followers:
         follower.join()
+
+
+def show_last_error(stack: Stack) -> None:
+    """For a roll that visitors' requests have failed. Its rollback removes the container, so the log is kept."""
+    ready, since = services.ready_nodes(), datetime.now(UTC) - log_plan.SOAK
+    found = []
+    for service, existing in _sources(stack, ""):
+        for task in [] if service.engine else services.running(existing):
+            lines = logs.read(service, task, SEARCHED_LINES).lines if task.get("NodeID") in ready else []
+            if (index := log_plan.last_error(lines, since)) is not None:
+                found.append((service, task, logs.Log(lines, index)))
+    if not found:
+        raise StepError(f"{stack.name} has logged no error lately")
+    # A proxy in the stack logs an error of its own for each of the application's.
+    service, task, log = max(found, key=lambda each: (-log_plan.rank(each[2].first_error), each[2].lines[each[2].error or 0][0]))
+    logs.keep(service, task, log, has_failed=True)
+    print(log_plan.without_requests(log.first_error))
 
 
 def show_failures(stack_name: str, name: str) -> None:
