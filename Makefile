@@ -21,7 +21,7 @@ demo: ## Watch a push reach four machines of a lab, and go wrong safely (QUEUE=a
 	@tests/demo/run.sh
 
 # Searches, and what is fed with much, take minutes; `make test` and its suites have them.
-LONG = members::search:: roll::tests::exhaustive:: roll::tests::random:: fuzz_tests hostile loading_ five_megabytes without_end
+LONG = members::search:: traffic::simulation:: roll::tests::exhaustive:: roll::tests::random:: fuzz_tests hostile loading_ five_megabytes without_end
 PURE = model render engine report import
 check: ## Compile the pure crates and run their quick unit tests (CRATE=engine: only that one)
 	@scripts/cargo.sh test --quiet $(addprefix -p windlass-,$(or $(CRATE),$(PURE))) --lib -- $(addprefix --skip ,$(LONG))

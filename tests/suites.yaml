@@ -176,6 +176,7 @@ suites:
       - "windlass-engine releases::simulation::tests::ten_thousand_"
       - "windlass-engine roll::tests::exhaustive::"
       - "windlass-engine roll::tests::random::"
+      - "windlass-engine traffic::simulation::"
       - "windlass-model acme::tests::due::failures_"
       - "windlass-model yaml::tests::hostile_"
       - "windlass-render render::fuzz_tests::"
@@ -970,6 +971,13 @@ suites:
     tests:
       - "windlass-tests::e2e applications::releases::"
     inputs:
+      - repo-template/components/haproxy/count-requests.
+      - worker/cli/src/traffic.rs
+      - worker/engine/src/traffic/
+      - worker/service/src/daemon/traffic_
+      - worker/service/src/overview/of_traffic.rs
+      - worker/service/src/roll/traffic_soak.rs
+      - worker/service/src/traffic/
       - repo-template/components/databases/
       - repo-template/components/db-proxy/
       - repo-template/components/gluster/

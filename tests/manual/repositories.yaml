@@ -89,7 +89,7 @@ defaults:
     certificates/provided.yaml: { names: ["*.example.org"] }
     sites/blog.yaml: { tls: { certificate: provided } }
     sites/shop.yaml: { tls: { certificate: provided } }
-    sites/wiki.yaml: { tls: { certificate: provided }, port: 8081, health: {}, dns: {} }
+    sites/wiki.yaml: { tls: { certificate: provided }, port: 8081, health: {}, dns: {}, traffic: {} }
     sites/plain.yaml: { hosts: [plain.example.org], on: { nodes: [homelab] }, port: 8081 }
 
 # The keys within variables, and what `defaults` must set or cannot have.

@@ -43,7 +43,7 @@ const MODULE_ORDER: [(&str, &[&[&str]]); 4] = [
             &["members"],
             &["plan"],
             &["outcome", "effects"],
-            &["regression", "releases"],
+            &["regression", "releases", "traffic"],
             &["acceptance"],
             &["roll"],
         ],
@@ -92,6 +92,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("periodic", &[]),
+    ("traffic", &["git", "ports", "store"]),
     (
         "overview",
         &["certificates", "queue", "roll", "store", "worker_state"],
@@ -120,6 +121,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "roll",
             "secrets",
             "store",
+            "traffic",
             "worker_state",
         ],
     ),
@@ -127,7 +129,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "deploy",
         &[
             "acme", "git", "node", "pipeline", "ports", "preview", "probe", "queue", "roll",
-            "secrets", "store",
+            "secrets", "store", "traffic",
         ],
     ),
     (
@@ -137,7 +139,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("health", &["ports", "node", "probe", "roll", "members"]),
-    ("roll", &["ports", "store", "periodic", "announced_pushes"]),
+    (
+        "roll",
+        &["ports", "store", "periodic", "announced_pushes", "traffic"],
+    ),
     ("members", &["ports", "roll"]),
     (
         "inbound",

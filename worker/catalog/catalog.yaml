@@ -440,3 +440,8 @@ fixes:
     after: "0.5.0"
     kind: other
     problem: on Debian 13, a client that connects while the database fails over waits for ever, which can hang its application
+  - id: visitors-failures
+    components: [haproxy, stacks]
+    after: "0.6.0"
+    kind: other
+    problem: a release that passes its health check and fails its visitors counts as healthy

@@ -25,7 +25,8 @@ use windlass_service::health::probe_visitors;
 use windlass_service::members::Wanted;
 use windlass_service::pipeline::plan::{self, PlanOptions};
 use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
-use windlass_service::roll::{Probes, ProbesExt as _, observe};
+use windlass_service::roll::{Probes, ProbesExt as _, observe, traffic_gate};
+use windlass_service::traffic::SiteVersions;
 
 use super::members::{self, Kept};
 use super::outlook::Outlook;
@@ -224,7 +225,22 @@ impl Candidate {
         plan
     }
 
-    pub(super) async fn add_baseline(&self, plan: &mut Plan, prober: &NetProber) {
+    /// Adds what only a plan that is rolled needs.
+    pub(super) async fn completed(
+        &self,
+        session: &Session<'_>,
+        mut plan: Plan,
+        observed: &Observed,
+        prober: &NetProber,
+        store: &Store,
+    ) -> Plan {
+        self.add_baseline(&mut plan, prober).await;
+        self.narrow_reasons(session, &mut plan, observed);
+        self.add_traffic_gate(session, store, &mut plan).await;
+        plan
+    }
+
+    async fn add_baseline(&self, plan: &mut Plan, prober: &NetProber) {
         let probes = Probes {
             nodes: &*self.nodes,
             prober,
@@ -237,18 +253,48 @@ impl Candidate {
     }
 
     /// Has a failure blame only what changed since the last rollout, if that can be read.
-    pub(super) fn narrow_reasons(
-        &self,
-        session: &Session<'_>,
-        plan: &mut Plan,
-        observed: &Observed,
-    ) {
+    fn narrow_reasons(&self, session: &Session<'_>, plan: &mut Plan, observed: &Observed) {
         if !plan.turns.is_empty()
             && let Some(rolled) = session.rolled_before(observed)
             && let Ok(before) = session.snapshot(Some(rolled))
         {
             narrow_reasons(plan, &before, &self.prepared.snapshot);
         }
+    }
+
+    /// Lets visitors' failures fail the roll, except at sites that return to an earlier version.
+    async fn add_traffic_gate(&self, session: &Session<'_>, store: &Store, plan: &mut Plan) {
+        /// So many rolls are searched for such a version.
+        const RECENT: u32 = 10;
+        let mut gate = traffic_gate(
+            &self.rendered.model,
+            &self.rendered.bundle,
+            plan,
+            &self.accepted,
+        );
+        if gate.sites.is_empty() {
+            return;
+        }
+        let mut reports = store
+            .reports(Some(&plan.cluster), RECENT)
+            .await
+            .unwrap_or_default();
+        reports.retain(|report| {
+            matches!(
+                report.outcome,
+                Outcome::RolledOut { .. } | Outcome::Unchanged { .. }
+            )
+        });
+        let snapshots = reports
+            .iter()
+            .rev()
+            .filter_map(|it| session.snapshot(Some(&it.commit)).ok());
+        let models = Vec::from_iter(snapshots.filter_map(|it| model::load(&it).model));
+        gate.sites.retain(|name, _| {
+            let earlier = Vec::from_iter(models.iter().map(|it| SiteVersions::of(it, name)));
+            !SiteVersions::of(&self.rendered.model, name).is_return(&earlier)
+        });
+        gate.store_in(plan);
     }
 
     pub(super) fn outlook(

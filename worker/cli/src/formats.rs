@@ -44,6 +44,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         | ProgramCommand::Rollback { .. }
         | ProgramCommand::Bootstrap { .. }
         | ProgramCommand::Status(_)
+        | ProgramCommand::Traffic(_)
         | ProgramCommand::Drift
         | ProgramCommand::Adopt { .. }
         | ProgramCommand::Schema { .. }

@@ -69,6 +69,7 @@ mod status;
 mod stop;
 mod taken_commit;
 mod task;
+mod traffic;
 mod typed;
 mod wait;
 mod worker;
@@ -144,13 +145,13 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
 
 /// The cluster that an application's checkout names, for the commands that a developer types there.
 fn remembered_cluster(cli: &CommandLine) -> Option<PathBuf> {
-    use ProgramCommand::{Accept, App, Retry, Status};
+    use ProgramCommand::{Accept, App, Retry, Status, Traffic};
     let global = &cli.global;
     let is_wanted = match &cli.command {
         App(_) => global.repo.as_os_str() == "." && !global.repo.join("cluster.yaml").exists(),
         Status(args) if args.wait => !worker_checkout::has_checkout(global),
         // On a worker's machine, these need no checkout.
-        Status(_) | Retry { .. } | Accept { .. } => {
+        Status(_) | Traffic(_) | Retry { .. } | Accept { .. } => {
             !worker_checkout::has_checkout(global) && worker_checkout::config_path(global).is_none()
         }
         _ => false,
@@ -273,6 +274,7 @@ async fn on_checkout(
             confirm,
         } => recovery::bootstrap(session, component, node, confirm.as_deref()).await,
         ProgramCommand::Status(args) => status::run(session, files, args).await,
+        ProgramCommand::Traffic(args) => traffic::run(session, args).await,
         ProgramCommand::Drift => drift::run(session).await,
         ProgramCommand::Adopt {
             node,

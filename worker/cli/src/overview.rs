@@ -8,6 +8,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         &[
             ("status", "Show what runs, and what needs attention"),
             ("app", "Add, release and operate applications"),
+            ("traffic", "Show requests, failures and response times"),
             ("backup", "Set up, take, verify and restore backups"),
             ("run", "Run a task, such as logs or a shell"),
             ("pull", "Update the checkout with the worker's releases"),

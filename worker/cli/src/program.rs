@@ -28,6 +28,7 @@ use super::revoke::RevokeArgs;
 use super::secret::SecretCommand;
 use super::status::StatusArgs;
 use super::task::RunArgs;
+use super::traffic::TrafficArgs;
 use super::worker_checkout::MirrorUse;
 
 /// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
@@ -126,6 +127,8 @@ pub(super) enum ProgramCommand {
     },
     /// Shows which commit the nodes run, whether a site is down, and what needs attention.
     Status(StatusArgs),
+    /// Shows visitors' requests, failures and response times; see `windlass help traffic.md`.
+    Traffic(TrafficArgs),
     /// Shows what was changed by hand on the nodes.
     Drift,
     /// Rolls out over manually edited and unmanaged files; copies are kept on the node.
@@ -314,6 +317,7 @@ impl ProgramCommand {
         match self {
             Self::Backup(BackupCommand::Enable { .. } | BackupCommand::Kit { .. }) => None,
             Self::Status(_)
+            | Self::Traffic(_)
             | Self::Backup(_)
             | Self::Clean(_)
             | Self::Drift

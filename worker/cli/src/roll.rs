@@ -178,8 +178,8 @@ pub(super) async fn carry_out(
             };
         }
         mark_rolled(session.repo(), &plan.commit);
-        candidate.add_baseline(&mut plan, &driver.prober).await;
-        candidate.narrow_reasons(session, &mut plan, &observed);
+        let plan = candidate.completed(session, plan, &observed, &driver.prober, &store);
+        let plan = plan.await;
         let waiting = held_back(&plan, &observed);
         let of = (bundle, begun.clone(), session.rolled_before(&observed));
         let rolled = carry_out_plan(session, &driver, (&permit, &store), plan, of).await?;

@@ -23,6 +23,7 @@ use windlass_report::health::{
     HealthFacts, HealthGrid, HealthReport, HealthTopology, StatusTables, published_hosts,
 };
 use windlass_report::report;
+use windlass_report::report::alert::Alert;
 use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::{Level, Message, Step};
 use windlass_report::report::refusal::finding_step;
@@ -35,6 +36,7 @@ use windlass_service::members::Wanted;
 use windlass_service::overview::latest;
 use windlass_service::overview::short_status::StatusVerdict;
 use windlass_service::roll::Probes;
+use windlass_service::traffic;
 
 use super::cert::report_findings;
 use super::options::Global;
@@ -124,7 +126,9 @@ pub(super) async fn run(
     };
     mention_rolling_task(session, &observed);
     let health = check_health(session, probes, reachable, &observed).await?;
-    let alerts = HealthReport::of(&health).into_alerts();
+    let mut alerts = HealthReport::of(&health).into_alerts();
+    alerts.extend(traffic_alerts(session, &model).await);
+    alerts.sort_by_key(|alert| !alert.urgent);
     let listed = alerts.iter().map(|alert| StatusAlert {
         subject: alert.key.subject.clone(),
         urgent: alert.urgent,
@@ -165,6 +169,20 @@ pub(super) async fn run(
         .any(|message| message.level == Level::Trouble);
     let is_fine = alerts.is_empty() && !has_trouble;
     Ok(exit(&status, if is_fine { best } else { Exit::Findings }))
+}
+
+/// Only a worker has the history from which they follow.
+async fn traffic_alerts(session: &Session<'_>, model: &Model) -> Vec<Alert> {
+    let Some(state) = session.existing_state() else {
+        return Vec::new();
+    };
+    let alerts = traffic::stored_alerts(&state, &model.cluster.name).await;
+    alerts.unwrap_or_else(|error| {
+        session.output.error(&format!(
+            "Cannot read the alerts about visitors' requests: {error}"
+        ));
+        Vec::new()
+    })
 }
 
 async fn check_health(

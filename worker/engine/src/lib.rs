@@ -1,4 +1,4 @@
-//! Plans, the steps of a roll, membership and regressions.
+//! Plans, the steps of a roll, membership, regressions and visitors' failures.
 //!
 //! Internal to Windlass: only what `windlass-core` re-exports is stable.
 
@@ -15,3 +15,4 @@ pub mod regression;
 pub mod releases;
 pub mod roll;
 pub mod stored;
+pub mod traffic;

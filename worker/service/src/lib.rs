@@ -28,5 +28,6 @@ pub mod pull_request;
 pub mod roll;
 pub mod schema;
 pub mod telemetry;
+pub mod traffic;
 pub mod web;
 mod worker_state;

@@ -8,6 +8,7 @@ use windlass_adapters::queue::{
     ReplicationEvent, RequestChanged,
 };
 use windlass_report::health::drill::{DrillReport, SinglePoint};
+use windlass_report::report::traffic::TrafficSummary;
 
 use crate::certificates::{CertificateStatus, CertificateView};
 use crate::config::Config;
@@ -51,6 +52,7 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("queued-event.json", schema_of::<QueueEntry>()),
         ("request-changed.json", schema_of::<RequestChanged>()),
         ("told.json", schema_of::<ReplicationEvent>()),
+        ("traffic.json", schema_of::<TrafficSummary>()),
         ("worker.json", schema_of::<Config>()),
     ]
 }

@@ -9,6 +9,7 @@ use std::thread;
 
 use parking_lot::Mutex;
 use rusqlite::Connection;
+use rusqlite_migration::Migrations;
 use tokio::sync::{Notify, oneshot};
 
 use super::{StoreError, open};
@@ -27,7 +28,11 @@ pub struct Store {
 
 impl Store {
     pub fn open(path: &Path) -> Result<Self, StoreError> {
-        let mut connection = open::open(path)?;
+        Self::open_with(path, &open::MIGRATIONS)
+    }
+
+    pub(super) fn open_with(path: &Path, migrations: &Migrations<'_>) -> Result<Self, StoreError> {
+        let mut connection = open::open(path, migrations)?;
         let (jobs, inbox) = mpsc::channel::<Job>();
         thread::Builder::new()
             .name("store".to_owned())

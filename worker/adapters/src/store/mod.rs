@@ -19,6 +19,7 @@ pub mod reports;
 pub mod requests;
 #[cfg(test)]
 mod told_tests;
+pub mod traffic;
 
 pub use error::StoreError;
 pub use handle::Store;

@@ -34,26 +34,26 @@ const STEPS: &[M<'static>] = &[
     M::up(include_str!("migrations/19_holds.sql")),
     M::up(include_str!("migrations/20_acceptance.sql")),
 ];
-const MIGRATIONS: Migrations<'static> = Migrations::from_slice(STEPS);
+pub(super) const MIGRATIONS: Migrations<'static> = Migrations::from_slice(STEPS);
 
 /// Another process of ours (the CLI beside the worker) may lock the file for a moment.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(super) fn open(path: &Path) -> Result<Connection, StoreError> {
-    match open_once(path) {
+pub(super) fn open(path: &Path, migrations: &Migrations<'_>) -> Result<Connection, StoreError> {
+    match open_once(path, migrations) {
         Err(StoreError::Sqlite(error)) if is_damage(&error) => {
             let aside = move_aside(path)?;
             tracing::error!(
                 database = %path.display(), moved_to = %aside.display(), %error,
                 "the database is damaged; starting a new one, without the history"
             );
-            open_once(path)
+            open_once(path, migrations)
         }
         opened => opened,
     }
 }
 
-fn open_once(path: &Path) -> Result<Connection, StoreError> {
+fn open_once(path: &Path, migrations: &Migrations<'_>) -> Result<Connection, StoreError> {
     // SQLite gives its journal files the mode of the database.
     OpenOptions::new()
         .write(true)
@@ -78,7 +78,7 @@ fn open_once(path: &Path) -> Result<Connection, StoreError> {
     if sound != "ok" {
         return Err(StoreError::Sqlite(damage(sound)));
     }
-    migrate(path, &mut connection)?;
+    migrate(path, &mut connection, migrations)?;
     Ok(connection)
 }
 
@@ -96,9 +96,13 @@ fn alone(path: &Path) -> Result<File, StoreError> {
 }
 
 /// Under the lock: a command that starts together with the worker would create the same tables.
-fn migrate(path: &Path, connection: &mut Connection) -> Result<(), StoreError> {
+fn migrate(
+    path: &Path,
+    connection: &mut Connection,
+    migrations: &Migrations<'_>,
+) -> Result<(), StoreError> {
     let _alone = alone(path)?;
-    MIGRATIONS
+    migrations
         .to_latest(connection)
         .map_err(|error| match error {
             rusqlite_migration::Error::RusqliteError { err, .. } => StoreError::Sqlite(err),
@@ -158,7 +162,7 @@ mod tests {
             let opening: Vec<_> = (0..8)
                 .map(|_| {
                     let path = path.clone();
-                    std::thread::spawn(move || open(&path).map(drop))
+                    std::thread::spawn(move || open(&path, &MIGRATIONS).map(drop))
                 })
                 .collect();
             for opened in opening {
@@ -171,7 +175,7 @@ mod tests {
     fn the_file_is_private_to_its_owner() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("windlass.db");
-        let _open = open(&path).unwrap();
+        let _open = open(&path, &MIGRATIONS).unwrap();
         for entry in fs::read_dir(dir.path()).unwrap() {
             let mode = entry.unwrap().metadata().unwrap().permissions().mode();
             assert_eq!(mode & 0o777, 0o600);
@@ -187,7 +191,7 @@ mod tests {
             let dir = tempfile::tempdir().unwrap();
             let path = dir.path().join("windlass.db");
             fs::write(&path, garbage).unwrap();
-            let connection = open(&path).unwrap();
+            let connection = open(&path, &MIGRATIONS).unwrap();
             let count: i64 = connection
                 .query_row("SELECT count(*) FROM event", [], |row| row.get(0))
                 .unwrap();

@@ -21,10 +21,13 @@ const NO_RESULT: u8 = 2;
 
 /// `None`: the command runs on this machine.
 pub(crate) fn forward(session: &Session<'_>, command: &ProgramCommand) -> Result<Option<ExitCode>> {
-    use ProgramCommand::{Accept, AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status};
+    use ProgramCommand::{
+        Accept, AcceptRewind, Cert, Event, Forge, Health, Notify, Retry, Status, Traffic,
+    };
     let needs_worker = matches!(
         command,
         Status(_)
+            | Traffic(_)
             | Retry { .. }
             | Accept { .. }
             | AcceptRewind { .. }

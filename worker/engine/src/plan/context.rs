@@ -7,7 +7,9 @@ use serde_json::Value;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::cluster::SoakTurns;
+use windlass_model::model::names::Label;
 use windlass_model::model::regressions::RegressionPolicy;
+use windlass_model::model::traffic::TrafficPolicy;
 use windlass_model::model::{
     DefinedExt as _, DefinedNodeExt as _, Model, Node, Site, held_address, peer_address,
 };
@@ -34,6 +36,8 @@ pub struct PlanningContext {
     further_jumps: BTreeMap<NodeName, Vec<NodeName>>,
     pub(super) regressions: RegressionPolicy,
     pub(super) soak_turns: SoakTurns,
+    /// Of the sites that differ from the default.
+    pub(super) traffic: BTreeMap<Label, TrafficPolicy>,
     /// Each component's `after`.
     pub(super) comes_after: BTreeMap<ComponentName, Vec<ComponentName>>,
     /// The components that offer a mesh or a tunnel.
@@ -60,6 +64,10 @@ impl PlanningContext {
         let mut context = Self {
             regressions: model.cluster.further().regressions(),
             soak_turns: model.cluster.further().soak_turns(),
+            traffic: (model.sites.iter())
+                .map(|(name, site)| (name.clone(), site.further().traffic()))
+                .filter(|(_, policy)| *policy != TrafficPolicy::default())
+                .collect_map(),
             ..Self::default()
         };
         for folder in components.into_iter().flat_map(Components::iter) {

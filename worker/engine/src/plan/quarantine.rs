@@ -43,6 +43,9 @@ pub(super) fn combination(input: &Input<'_>, context: &PlanningContext) -> Diges
     if context.soak_turns != SoakTurns::default() {
         parts.push(json(&context.soak_turns));
     }
+    if !context.traffic.is_empty() {
+        parts.push(json(&context.traffic));
+    }
     for (node, release) in &input.bundle.releases {
         let meta = &release.meta;
         parts.push(json(&(node, meta.digest, &meta.components, &meta.gates)));

@@ -92,8 +92,12 @@ impl Regression {
         all.iter()
             .filter(|found| seen.insert(&found.id))
             .take(MOST_ENTRIES)
-            .map(|found| format!("- {}  # {found}", found.id))
+            .map(|found| Self::entry(&found.id, &found.to_string()))
             .collect()
+    }
+
+    pub fn entry(id: &RegressionId, reason: &str) -> String {
+        format!("- {id}  # {reason}")
     }
 }
 
@@ -117,6 +121,8 @@ pub enum ComparisonWarning {
     /// The turn was begun on another machine.
     NoWorkerBaseline,
     NoResult(NodeName),
+    /// An edge's requests cannot be counted, for this reason.
+    NotCounted(NodeName, String),
 }
 
 impl ComparisonWarning {
@@ -140,6 +146,7 @@ impl fmt::Display for ComparisonWarning {
             Self::NoWorkerBaseline => f.write_str(
                 "not compared from the worker: its baseline was taken on another machine",
             ),
+            Self::NotCounted(node, why) => write!(f, "not compared: the requests at {node}: {why}"),
             Self::NoResult(node) => {
                 write!(f, "not compared in full: probes on {node} gave no result")
             }

@@ -242,6 +242,10 @@ impl RollState {
             && plan.turns.get(name).is_none_or(is_judged)
     }
 
+    pub fn began(&self) -> Timestamp {
+        self.began
+    }
+
     /// From when on a crash counts against the release that the roll brings. `None` if the roll
     /// restarts a clustered service, whose clients may then exit through no fault of their own.
     pub fn crashes_count_from(&self, plan: &Plan) -> Option<Timestamp> {

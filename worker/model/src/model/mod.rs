@@ -53,6 +53,7 @@ pub mod scalars;
 pub mod selector;
 mod site_certificates;
 pub mod spelling;
+pub mod traffic;
 pub mod trusted_proxies;
 mod unread_paths;
 pub mod written;

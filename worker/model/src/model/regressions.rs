@@ -52,11 +52,12 @@ pub enum RegressionKind {
     RequestRefused,
     LowLimit,
     Unhealthy,
+    RequestsFailing,
     Warning,
 }
 
 impl RegressionKind {
-    const WORDS: [(Self, &'static str); 26] = [
+    const WORDS: [(Self, &'static str); 27] = [
         (Self::PortOpened, "port-opened"),
         (Self::Unfiltered, "unfiltered"),
         (Self::PortClosed, "port-closed"),
@@ -82,6 +83,7 @@ impl RegressionKind {
         (Self::RequestRefused, "request-refused"),
         (Self::LowLimit, "low-limit"),
         (Self::Unhealthy, "unhealthy"),
+        (Self::RequestsFailing, "requests-failing"),
         (Self::Warning, "warning"),
     ];
 }

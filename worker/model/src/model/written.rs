@@ -18,6 +18,7 @@ use super::names::Label;
 use super::regressions::RegressionPolicy;
 use super::scalars::Several;
 use super::selector::Selector;
+use super::traffic::TrafficPolicy;
 use super::zone::WrittenSecondaries;
 use super::{Acme, Cluster, Retired, Site, Zone, jumps};
 use crate::extra_keys;
@@ -94,6 +95,9 @@ extra_keys! {
         /// Closes the site for maintenance: visitors get its `maintenance` page with status 503.
         #[schemars(default)]
         closed: At<bool>,
+        /// What follows when visitors' requests fail.
+        #[schemars(default)]
+        traffic: TrafficPolicy,
     }
 }
 
@@ -182,6 +186,11 @@ impl FurtherKeys {
 
     pub fn is_closed(&self) -> bool {
         self.closed().is_some()
+    }
+
+    pub fn traffic(&self) -> TrafficPolicy {
+        let written = self.site.as_ref().map(|keys| keys.traffic.clone());
+        written.unwrap_or_default()
     }
 
     pub(super) fn upstream(&self) -> Option<&UpstreamForm> {

@@ -5,6 +5,8 @@ use super::command_end::CommandEnd;
 
 /// Components write it, and the agent looks for it too.
 const CAUSE: &str = "; cause: ";
+/// Begins the last line of a command whose failure no later probe can undo.
+pub(super) const FATAL: &str = "fatal: ";
 const COMMAND: &str = "; see `";
 const REMEDY: &str = "; fix with `";
 
@@ -38,6 +40,17 @@ impl<'a> ExplainedFailure<'a> {
             command: advised.map(|(_, command)| command),
             remedy: remedied.map(|(_, command)| command),
         })
+    }
+
+    /// As a gate writes it whose failure no later probe can undo. The headline must not contain ": ".
+    pub fn as_fatal(&self) -> String {
+        let commands = [(COMMAND, self.command), (REMEDY, self.remedy)].into_iter();
+        let mut end = commands.filter_map(|(words, command)| Some(format!("{words}{}`", command?)));
+        let (headline, cause) = (self.headline, self.cause);
+        format!(
+            "{FATAL}{headline}{CAUSE}{cause}{}",
+            end.next_back().unwrap_or_default()
+        )
     }
 
     /// Any text up to where such a cause begins.

@@ -1,13 +1,11 @@
 //! What a gate's failed probe proves, as its `ProbeResult::seen` shows.
 
 use super::command_end::CommandEnd;
-use super::explained::ExplainedFailure;
+use super::explained::{ExplainedFailure, FATAL};
 use super::probe::ProbeFailure;
 
 /// With this exit status (`EX_TEMPFAIL`) a command reports that its own request timed out.
 const TIMED_OUT: i32 = 75;
-/// Begins the last line of a command whose failure no later probe can undo.
-const FATAL: &str = "fatal: ";
 /// Follows the name of a node that did not run the probe.
 const UNREACHABLE: &str = "cannot be reached: ";
 

@@ -36,7 +36,7 @@ use super::unread::{how_to_update, unread};
 use super::users::unusable_users;
 use super::vars::{at_override, overrides};
 use super::worker_login::ended_logins;
-use super::{application_files, gate_values, zone_values};
+use super::{application_files, gate_values, request_counter, zone_values};
 use crate::component::{Components, Folder};
 
 /// Has a bundle only where no finding is an error.
@@ -80,6 +80,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     let mut places = Places::new();
     for (mut release, outputs, found, written) in results {
         application_files::store(&offered.application_files, &mut release.meta);
+        request_counter::store(&offered.request_counters, &mut release.meta);
         places.extend(written);
         findings.extend(found.into_iter().map(|own| at_variable(&inputs, own)));
         for output in outputs {

@@ -15,7 +15,6 @@ use windlass_model::model::clauses::clauses;
 use windlass_model::release::OfferedPort;
 use windlass_model::yaml::nearest;
 
-use super::application_files;
 use super::audience::audience;
 use super::cache::Engines;
 use super::context::NodeScope;
@@ -30,6 +29,7 @@ use super::offers::{Offer, OfferMaker, Offering};
 use super::owner_lines::ReadOnce;
 use super::port_collisions::collisions;
 use super::values::{Named, named};
+use super::{application_files, request_counter};
 use crate::component::offers::PORTS;
 use crate::component::{Folder, FolderExt as _, secret_sources};
 
@@ -37,6 +37,7 @@ pub(super) struct Offered {
     /// In the order of the nodes, and on each in that of its components.
     pub(super) ports: Vec<OfferedPort>,
     pub(super) application_files: Vec<Value>,
+    pub(super) request_counters: Vec<Value>,
     /// What each component's templates see.
     values: BTreeMap<ComponentName, Arc<Named>>,
     secrets: OfferedSecrets,
@@ -99,11 +100,13 @@ impl Offered {
             live.filter_map(|it| field(it, "name")),
         ));
         let application_files = entries(application_files::LIST).to_vec();
+        let request_counters = entries(request_counter::LIST).to_vec();
         let secrets = offered_secrets(inputs, &lists);
         let values = values(inputs, engines, lists, &mut findings);
         let offered = Self {
             ports,
             application_files,
+            request_counters,
             values,
             secrets,
         };

@@ -169,7 +169,7 @@ fn key(root: HealthItem<'_>, graph: &FaultGraph<'_>, facts: &HealthFacts) -> Opt
             let component = &reading.component;
             let mut clustered = facts.standings.iter().filter(|it| !it.machines.is_empty());
             match &reading.application {
-                Some((name, _)) => AlertKind::Application.about(format!("application/{name}")),
+                Some((name, _)) => AlertKind::application(name),
                 // A lasting failure of an entry must not hide the loss of a member.
                 None if clustered.any(|it| it.component == *component) => {
                     AlertKind::Watch.about(format!("watch/{component}"))

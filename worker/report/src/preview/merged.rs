@@ -228,7 +228,12 @@ fn rolled_back(
         let words = format!("Start the {what}: nothing answered on {ports} before the merge.");
         message = message.step(Text::from(words).join(Text::fill(" Then comment {}.", [retry])));
     } else {
-        message.steps.extend(explanation(&failure.message));
+        // The error of a visitor's request may quote that visitor, and a project may be public.
+        let is_public =
+            |step: &Step| step.evidence.is_empty() || failure.what != Regression::FAILURE;
+        message
+            .steps
+            .extend(explanation(&failure.message).into_iter().filter(is_public));
         message.steps.extend(look_first(failure));
         let again = "Push a fix, or comment {} to retry.";
         message = message.step(Text::fill(again, [retry]));
@@ -250,11 +255,11 @@ fn is_of_new_site(reviewed: &Preview, failure: &RollFailure) -> bool {
 /// "`https://blog.example.org/` answered 503 on vps2", "`reload haproxy` on vps2: `exit status 1`"
 fn failed(failure: &RollFailure) -> Text {
     let (node, message) = (&failure.node, failure.message.as_str());
-    if failure.what == Regression::FAILURE {
-        return regression(message);
-    }
     if let Some(headline) = headline(message) {
         return headline;
+    }
+    if failure.what == Regression::FAILURE {
+        return regression(message);
     }
     let asked = gate_name(&failure.what, node);
     let Some(answer) = http_answer(asked, message) else {

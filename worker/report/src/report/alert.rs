@@ -14,6 +14,8 @@ pub enum AlertKind {
     Dns,
     /// A unit that serves sites or DNS.
     PublicUnit,
+    /// More of a site's requests fail than is usual.
+    Traffic,
     /// A component's members or deferred actions; if it has no members, also its entries of `watch`.
     Component,
     /// The entries of `watch` of a component with members.
@@ -53,7 +55,7 @@ impl AlertKind {
     pub fn rank(self) -> u8 {
         match self {
             Self::Stuck => 0,
-            Self::SiteDown | Self::Dns | Self::PublicUnit => 1,
+            Self::SiteDown | Self::Dns | Self::PublicUnit | Self::Traffic => 1,
             Self::Component | Self::Watch | Self::Application => 2,
             Self::Unit | Self::Disk | Self::Vitals => 2,
             Self::RolledBack => 3,
@@ -69,7 +71,14 @@ impl AlertKind {
     }
 
     pub fn is_about_sites(self) -> bool {
-        matches!(self, Self::SiteDown | Self::Dns | Self::PublicUnit)
+        matches!(
+            self,
+            Self::SiteDown | Self::Dns | Self::PublicUnit | Self::Traffic
+        )
+    }
+
+    pub fn application(name: &str) -> AlertKey {
+        Self::Application.about(format!("application/{name}"))
     }
 
     pub fn about(self, subject: impl Into<String>) -> AlertKey {

@@ -31,6 +31,7 @@ pub mod site_health;
 pub mod status;
 pub mod terminal;
 pub mod times;
+pub mod traffic;
 mod unified_diff;
 pub mod word_diff;
 

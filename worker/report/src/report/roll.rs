@@ -220,7 +220,11 @@ fn cause_in_log(failure: &RollFailure) -> Vec<Step> {
     let printed = &failure.log[..finding.unwrap_or(failure.log.len())];
     let lines = around(printed, explained.cause, MOST_LINES);
     let mut steps = explanation(&failure.message);
-    if let Some(first) = steps.first_mut() {
+    // The log of a regression has only its entries, which a later step shows.
+    if let Some(first) = steps
+        .first_mut()
+        .filter(|_| failure.what != Regression::FAILURE)
+    {
         first.evidence.extend(readable(lines, lines.len()));
     }
     steps

@@ -2,14 +2,14 @@
 //! does so for itself. It only reads: the drift check decides about sweeps.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use anyhow::Context as _;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use jiff::Timestamp;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 use windlass_adapters::git::source::GitSourceExt as _;
@@ -65,6 +65,8 @@ pub(super) struct HealthMonitor {
     history: HistoryDigest,
     health: HealthHistory,
     defined: Option<Definitions>,
+    /// The traffic monitor uses them too.
+    pub(super) connections: watch::Sender<Weak<Nodes>>,
     due: Instant,
     /// Of the next probe of the sites during a roll.
     sites_due: Instant,
@@ -162,6 +164,7 @@ impl HealthMonitor {
             querying,
             history: HistoryDigest::default(),
             defined: None,
+            connections: watch::Sender::default(),
             due: Instant::now(),
             sites_due: Instant::now(),
             checked_after: None,
@@ -396,6 +399,7 @@ impl HealthMonitor {
                 .change_with_details(&reconciler.cluster, |_, details| {
                     details.logs = Some(Arc::<Nodes>::downgrade(&nodes));
                 });
+            self.connections.send_replace(Arc::downgrade(&nodes));
             self.defined = Some(Definitions {
                 commit: commit.to_owned(),
                 // The mirror may not have it yet, so the next check tries again.

@@ -28,6 +28,8 @@ mod run;
 mod shutdown;
 pub mod status_socket;
 mod systemd;
+mod traffic_monitor;
+mod traffic_undo;
 mod waiting_roll;
 mod watcher;
 mod webhooks;

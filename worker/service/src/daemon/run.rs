@@ -36,6 +36,7 @@ use super::queue_survey::{BrokerSurvey, DeadEventSurvey};
 use super::rolled_commit::RolledCommitTask;
 use super::rolling_tasks::RollingTaskScheduler;
 use super::systemd::{notify, watchdog};
+use super::traffic_monitor::TrafficMonitor;
 use super::watcher::{Pace, Watcher};
 use super::{certificates, keys, pull_requests, queues, shutdown, status_socket, webhooks};
 use crate::acme;
@@ -165,7 +166,7 @@ fn start_housekeeping(api: &Arc<Api>, driver: &mut PeriodicDriver) {
     tokio::spawn(watchdog(api.store.clone()));
 }
 
-/// What asks certificates, members, nodes, sites and public DNS between rolls.
+/// Starts what checks certificates, members, nodes, sites, traffic and public DNS between rolls.
 fn start_monitors(
     config: &Config,
     cluster: &ClusterConfig,
@@ -193,10 +194,11 @@ fn start_monitors(
         name,
         RollingTaskScheduler::new(Arc::clone(deployer), rolled.clone(), sweep),
     );
-    driver.spawn(
-        name,
-        HealthMonitor::new(Arc::clone(deployer), rolled, sweep, querying),
-    );
+    let health = HealthMonitor::new(Arc::clone(deployer), rolled, sweep, querying);
+    let (queue, connections) = (api.queue.clone(), health.connections.subscribe());
+    let traffic = TrafficMonitor::new(Arc::clone(deployer), queue, connections, sweep)?;
+    driver.spawn(name, health);
+    driver.spawn(name, traffic);
     // A worker that orders no certificates has no resolvers that are known to see public DNS.
     if config.acme.is_some() {
         let (resolver, surveys) = (certificates::resolver(config), api.live.surveys().clone());

@@ -10,7 +10,9 @@ use windlass_engine::plan::Plan;
 use windlass_engine::regression::ComparisonExt as _;
 use windlass_engine::releases::{RollCause, RollChoice};
 use windlass_engine::roll::history::narrow_reasons;
+use windlass_engine::traffic::TrafficGate;
 use windlass_model::ids::ClusterName;
+use windlass_model::model::Model;
 
 use super::abandoned_roll::overtake;
 use super::active_roll::SharedRolls;
@@ -29,7 +31,8 @@ use crate::acme::OrderJournal;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
 use crate::pipeline::prepare::RenderedCommitExt as _;
-use crate::roll::{Probes, ProbesExt as _, RollPermit};
+use crate::roll::{Probes, ProbesExt as _, RollPermit, traffic_gate};
+use crate::traffic::{SEARCHED_REPORTS, SiteVersions, site_history, site_versions};
 
 pub use super::results::EventResult;
 
@@ -166,7 +169,35 @@ impl<F: Fleet> Reconciler<F> {
         let comparison = |plan: &Plan| planned.rendered.comparison(plan).accepting(&accepted);
         probes.add_baseline(&mut plan, comparison).await;
         self.narrow_reasons(&mut plan).await;
+        let (model, bundle) = (&planned.rendered.model, &planned.rendered.bundle);
+        let gate = traffic_gate(model, bundle, &plan, &accepted);
+        let gate = self.without_rollbacks(gate, model).await;
+        gate.store_in(&mut plan);
         Ok(plan)
+    }
+
+    /// Visitors' failures never hold back a site's return to an earlier version. A history that
+    /// cannot be read shows no such version.
+    async fn without_rollbacks(&self, mut gate: TrafficGate, model: &Model) -> TrafficGate {
+        if gate.sites.is_empty() {
+            return gate;
+        }
+        let reports = self
+            .store
+            .reports(Some(&self.cluster), SEARCHED_REPORTS)
+            .await;
+        let (source, reports) = (&self.pipeline.source, reports.unwrap_or_default());
+        for (name, site) in &model.sites {
+            if gate.sites.contains_key(name) {
+                let history = site_history(source, &reports, site).await;
+                let earlier =
+                    site_versions(source, name, &history.unwrap_or_default().versions).await;
+                if SiteVersions::of(model, name).is_return(&earlier) {
+                    gate.sites.remove(name);
+                }
+            }
+        }
+        gate
     }
 
     /// Has a failure blame only what changed since the last rollout, if that can be read.

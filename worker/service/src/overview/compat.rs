@@ -49,7 +49,9 @@ impl ConcernKind {
     pub(crate) fn of(kind: AlertKind) -> Self {
         match kind {
             AlertKind::Stuck => Self::Stuck,
-            AlertKind::SiteDown | AlertKind::Dns | AlertKind::PublicUnit => Self::SiteDown,
+            AlertKind::SiteDown | AlertKind::Dns | AlertKind::PublicUnit | AlertKind::Traffic => {
+                Self::SiteDown
+            }
             AlertKind::Component
             | AlertKind::Watch
             | AlertKind::Application

@@ -7,7 +7,7 @@ use windlass_report::health::reachable_again;
 use windlass_report::report::alert::{AlertKey, AlertKind, Alerts};
 
 use super::known::KnownCluster;
-use super::{of_nodes, of_reports, of_services};
+use super::{of_nodes, of_reports, of_services, of_traffic};
 use crate::roll::survey_details::RepositoryState;
 use crate::worker_state::Api;
 
@@ -36,6 +36,7 @@ impl ClusterOverview {
         open.extend(of_reports::alert(&known, &open));
         open.extend(of_reports::failed_releases(&known));
         open.extend(of_services::alerts(&known, &open));
+        open.extend(of_traffic::alerts(&known, &unhealthy));
         open.extend(unhealthy);
         open.sort_by_key(|alert| alert.key.kind.rank());
         let alerts = Alerts {
@@ -54,6 +55,7 @@ fn recoveries(known: &KnownCluster) -> BTreeMap<AlertKey, String> {
         return BTreeMap::new();
     };
     let (observed, mut recoveries) = (&health.facts.observed, health.tracker.recoveries.clone());
+    recoveries.extend(of_traffic::recoveries(known));
     for node in observed.nodes.keys() {
         if observed.state(node).is_some() {
             let recovery = recoveries.entry(AlertKind::NodeAway.about(node.as_str()));

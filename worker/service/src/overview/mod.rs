@@ -11,6 +11,7 @@ pub mod latest;
 mod of_nodes;
 pub(crate) mod of_reports;
 pub(crate) mod of_services;
+mod of_traffic;
 pub(crate) mod paths;
 pub mod pushed_keys;
 pub mod short_status;

@@ -5,7 +5,7 @@ use futures_util::future::BoxFuture;
 use windlass_adapters::ports::NodeWriter;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
-use windlass_model::release::ReleaseTask;
+use windlass_model::release::{ReleaseMeta, ReleaseTask};
 use windlass_render::component::TaskArguments as _;
 use windlass_render::render::shell_quote;
 use windlass_report::health::HealthFacts;
@@ -48,8 +48,20 @@ pub(crate) fn build_sources(facts: &HealthFacts, stack: &str, tag: &str) -> Vec<
     sources.collect()
 }
 
+/// Prints the line of the stack's last error. An older component fails instead.
+pub(crate) fn last_error_script<'a>(
+    mut releases: impl Iterator<Item = &'a ReleaseMeta>,
+    stack: &str,
+) -> Option<String> {
+    let task = releases.find_map(|release| task_in(release, "stacks"))?;
+    script(&task, stack, Some("--last-error"))
+}
+
 fn logs_task(facts: &HealthFacts, node: &NodeName, component: &str) -> Option<ReleaseTask> {
-    let release = facts.observed.state(node)?.current.as_ref()?;
+    task_in(facts.observed.state(node)?.current.as_ref()?, component)
+}
+
+fn task_in(release: &ReleaseMeta, component: &str) -> Option<ReleaseTask> {
     ReleaseTask::all(release).into_iter().find(|task| {
         task.component.as_str() == component && task.name == "logs" && task.stage.is_none()
     })

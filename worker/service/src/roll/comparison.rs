@@ -98,12 +98,16 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
     }
 
     async fn soak(&self, hold: Hold, pending: BTreeSet<NodeName>) -> RollEvent {
-        let scope = TurnScope::new(&self.executor.plan, &hold.node, pending);
+        let scope = TurnScope::new(&self.executor.plan, &hold.node, pending.clone());
         // As late as possible without prolonging the soak: a service may take a while to listen.
         let delay = Duration::from_secs(hold.at_least.saturating_sub(1).into());
         let again = repeated(hold.clone());
+        let traffic = async {
+            let failure = Box::pin(self.executor.judge_traffic(&hold, &pending)).await;
+            failure.map(Box::new).map_or(Ok(()), Err)
+        };
         let gates = async {
-            match self.executor.watch_gates(hold).await {
+            match self.executor.watch_gates(hold.clone()).await {
                 done @ RollEvent::Done { .. } => Ok((done, Instant::now())),
                 failed => Err(Box::new(failed)),
             }
@@ -119,12 +123,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
             let lockout = Box::pin(self.executor.lockout(&scope.node, comparison)).await;
             lockout.map(Box::new).map_or(Ok(()), Err)
         };
-        match tokio::try_join!(gates, comparing, access) {
-            Ok((_, Some(failure), ())) => failure,
-            Ok(((_, passed_at), None, ())) if passed_at.elapsed() > STALE_AFTER => {
+        match tokio::try_join!(gates, comparing, access, traffic) {
+            Ok((_, Some(failure), ..)) => failure,
+            Ok(((_, passed_at), None, ..)) if passed_at.elapsed() > STALE_AFTER => {
                 Box::pin(self.executor.watch_gates(again)).await
             }
-            Ok(((done, _), None, ())) => done,
+            Ok(((done, _), None, ..)) => done,
             Err(failed) => *failed,
         }
     }

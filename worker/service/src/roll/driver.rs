@@ -177,6 +177,7 @@ where
             bundle,
             tokens,
             clock,
+            roll_began: Timestamp::now(),
             crashes_count_from: None,
         }
     }

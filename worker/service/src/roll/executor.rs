@@ -35,7 +35,8 @@ pub(super) struct StepExecutor<N, P> {
     pub(super) fence: Fence,
     pub(super) tokens: BTreeMap<NodeName, String>,
     pub(super) clock: Clock,
-    /// `Run` sets it from the roll's state.
+    /// `Run` sets these two from the roll's state.
+    pub(super) roll_began: Timestamp,
     pub(super) crashes_count_from: Option<Timestamp>,
 }
 

@@ -30,6 +30,7 @@ mod survey;
 pub(crate) mod survey_details;
 pub mod take_back;
 pub mod trace;
+mod traffic_soak;
 pub mod turns;
 
 #[cfg(test)]
@@ -43,3 +44,4 @@ pub use jumped_gates::Probes;
 pub use observer::{AwaitedGate, NoObserver, Observer};
 pub use permit::RollPermit;
 pub use signals::RollSignals;
+pub use traffic_soak::traffic_gate;

@@ -75,6 +75,7 @@ where
         executor: StepExecutor<N, P>,
     ) -> Self {
         let executor = Arc::new(StepExecutor {
+            roll_began: state.began(),
             crashes_count_from: state.crashes_count_from(&executor.plan),
             ..executor
         });

@@ -16,6 +16,7 @@ use windlass_report::report::message::Text;
 
 use super::application_log::LogReader;
 use super::progress::DeployProgress;
+use crate::traffic::TrafficView;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -23,6 +24,7 @@ pub struct SurveyDetails {
     pub(crate) health: Option<Arc<HealthSnapshot>>,
     /// The connections of the health monitor, which closes them when it stops.
     pub(crate) logs: Option<Weak<dyn LogReader>>,
+    pub(crate) traffic: Option<Arc<TrafficView>>,
     pub(crate) progress: Arc<DeployProgress>,
     pub(crate) repository: RepositoryState,
     pub(crate) follow_alerts: Arc<BTreeMap<String, Alert>>,

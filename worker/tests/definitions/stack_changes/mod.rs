@@ -8,6 +8,7 @@ mod commands;
 mod data;
 mod forwards;
 mod rolls;
+mod traffic_gate;
 
 const FILE: &str = "stacks/wiki/compose.yaml";
 

@@ -26,14 +26,14 @@ const AGENT: (&str, &str) = (
     "services: { agent: { image: 'agent:1', cap_add: [NET_ADMIN] } }\n",
 );
 
-fn wiki() -> Repository {
+pub(super) fn wiki() -> Repository {
     let site = "hosts: [wiki.example.org]\non: { role: swarm }\nport: 8100\n";
     cluster(&["vps1"], "swarm")
         .with(&[(FILE, WIKI), ("sites/wiki.yaml", site), AGENT])
         .with_secret("wiki_key", "the first key")
 }
 
-fn plan(old: &Bundle, new: &Repository) -> (Plan, Bundle) {
+pub(super) fn plan(old: &Bundle, new: &Repository) -> (Plan, Bundle) {
     let held = old.releases.iter();
     let held = held.map(|(node, release)| (node.clone(), holding(release, NOW)));
     let observed = Observed {

@@ -7,6 +7,7 @@ mod health;
 mod nodes;
 mod notifications;
 mod rolls;
+mod traffic;
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -91,6 +92,7 @@ async fn all(api: &Api) -> anyhow::Result<String> {
     rolls::write(&mut text, &api.store, &api.clusters).await?;
     clusters::write(&mut text, api).await?;
     health::write(&mut text, api);
+    traffic::write(&mut text, api).await?;
     notifications::write(&mut text, &api.store).await?;
     let help = "The worker's version.";
     let mut build = Family::new(&mut text, "windlass_build_info", "gauge", help);

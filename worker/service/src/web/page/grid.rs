@@ -63,7 +63,7 @@ pub(super) fn summaries(view: &PageView) -> Vec<Text> {
 }
 
 /// The worst first. Nodes on which an application is in the same state share a line.
-pub(super) fn applications(view: &PageView) -> Vec<Value> {
+pub(super) fn applications(view: &PageView, traffic: &BTreeMap<String, Value>) -> Vec<Value> {
     let known = view.known();
     let Some(health) = &known.details.health else {
         return Vec::new();
@@ -93,7 +93,14 @@ pub(super) fn applications(view: &PageView) -> Vec<Value> {
         let is_stack = stacks.is_some_and(|all| all.keys().any(|stack| stack.as_str() == name));
         let releases = is_stack.then(|| releases::path(view, name));
         let lines = Vec::from_iter(lines);
-        json!({ "name": name, "code": code, "lines": lines, "log": log, "releases": releases })
+        json!({
+            "name": name,
+            "code": code,
+            "lines": lines,
+            "log": log,
+            "releases": releases,
+            "traffic": traffic.get(name),
+        })
     });
     rows.collect()
 }

@@ -1,6 +1,7 @@
 //! The owner's page: rendered by the worker, readable without scripts.
 
 mod certificates;
+mod chart;
 mod delivery;
 pub mod diff;
 mod diff_lines;
@@ -17,6 +18,7 @@ mod releases;
 mod roll;
 mod sites;
 mod top;
+mod traffic;
 mod view;
 mod views;
 mod waiting;

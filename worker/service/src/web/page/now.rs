@@ -1,5 +1,6 @@
 //! The view "Now": how the cluster is, what needs a person, its nodes, and what is coming up.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -8,7 +9,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use jiff::Zoned;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use windlass_model::ids::NodeName;
 use windlass_model::model::{Model, published_address};
 use windlass_report::report::alert::Alert;
@@ -19,7 +20,7 @@ use super::html::sentence;
 use super::layout::{self, Frame, Template, Visitor};
 use super::top::{self, Top, link};
 use super::view::{PageView, digits, menu};
-use super::{certificates, delivery, grid, node, roll, waiting};
+use super::{certificates, delivery, grid, node, roll, traffic, waiting};
 use crate::overview::headline::{StateMark, headline};
 use crate::roll::survey_details::RollbackTurn;
 use crate::web::api::Api;
@@ -99,14 +100,17 @@ async fn respond(view: &PageView) -> Response {
     let title = headline(&view.overview).message.headline;
     let hold = waiting::hold(view).await;
     let warnings = delivery::warnings(&view.api.store).await;
-    view.respond(
-        "now",
-        &title,
-        hold.and_then(|hold| main(view, hold, &warnings)),
-    )
+    let traffic = traffic::of_applications(view).await;
+    let main = hold.and_then(|hold| main(view, hold, &warnings, &traffic?));
+    view.respond("now", &title, main)
 }
 
-fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::Result<String> {
+fn main(
+    view: &PageView,
+    hold: Option<String>,
+    warnings: &[String],
+    traffic: &BTreeMap<String, Value>,
+) -> anyhow::Result<String> {
     let (known, first) = (view.known(), headline(&view.overview));
     let mut top = match first.alert {
         Some(alert) => Top::of_alert(view, alert),
@@ -164,10 +168,15 @@ fn main(view: &PageView, hold: Option<String>, warnings: &[String]) -> anyhow::R
         top.buttons_html = view.button("Retry", "retry", None);
     }
     top.shape = format!("{} {is_back}", top::shape(view.overview.alerts.firing()));
-    render(view, top, &others)
+    render(view, top, &others, traffic)
 }
 
-fn render(view: &PageView, mut top: Top, others: &[&Alert]) -> anyhow::Result<String> {
+fn render(
+    view: &PageView,
+    mut top: Top,
+    others: &[&Alert],
+    traffic: &BTreeMap<String, Value>,
+) -> anyhow::Result<String> {
     let (known, mut nodes) = (view.known(), nodes(view));
     if let Some(survey) = known.nodes() {
         nodes
@@ -175,7 +184,7 @@ fn render(view: &PageView, mut top: Top, others: &[&Alert]) -> anyhow::Result<St
             .for_each(|row| describe(row, &survey.model));
     }
     let groups = grid::groups(view, &Vec::from_iter(nodes.iter().map(|row| &row.name)));
-    let (applications, sites) = (grid::applications(view), grid::sites(view));
+    let (applications, sites) = (grid::applications(view, traffic), grid::sites(view));
     top.shape = format!(
         "{} {} {} {} {}",
         top.shape,

@@ -6,7 +6,8 @@ use axum::Router;
 use axum::routing::get;
 
 use super::{
-    certificates, difference, history, live, logs, node, now, releases, roll, sites, waiting,
+    certificates, difference, history, live, logs, node, now, releases, roll, sites, traffic,
+    waiting,
 };
 use crate::web::api::Api;
 
@@ -32,6 +33,10 @@ pub fn router(api: Arc<Api>) -> Router {
         .route(
             "/clusters/{cluster}/applications/{name}/releases",
             get(releases::show),
+        )
+        .route(
+            "/clusters/{cluster}/applications/{name}/traffic",
+            get(traffic::show),
         )
         .route(
             "/clusters/{cluster}/applications/{name}/builds/{build}",

@@ -1,0 +1,133 @@
+//! `windlass traffic`: what visitors asked for in a period, what failed, and how long it took.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, bail};
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use jiff::{Span, SpanRelativeTo, Timestamp, Zoned};
+use windlass_adapters::store::traffic::TrafficStore;
+use windlass_model::model::DefinedExt as _;
+use windlass_operations::console::Console as _;
+use windlass_report::report::message::Text;
+use windlass_service::traffic::{self, TrafficPeriod};
+
+use super::Exit;
+use super::session::Session;
+
+const MOST_NAMES: usize = 20;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct TrafficArgs {
+    /// An application or a site, whose routes are shown too (default: the sums of every site).
+    name: Option<String>,
+    /// The start: a time ago, such as `30m` or `7d`, or a date and time in UTC, such as `2027-01-04 12:00`.
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = Moment::parse)]
+    since: Moment,
+    /// The end, in the same forms (default: now).
+    #[arg(long, value_name = "TIME", value_parser = Moment::parse)]
+    until: Option<Moment>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Moment {
+    Ago(jiff::SignedDuration),
+    At(Timestamp),
+}
+
+impl Moment {
+    fn parse(text: &str) -> Result<Self, String> {
+        let days = SpanRelativeTo::days_are_24_hours();
+        let ago = text.parse::<Span>().and_then(|span| span.to_duration(days));
+        let utc = || {
+            text.parse::<DateTime>()
+                .and_then(|time| TimeZone::UTC.to_timestamp(time))
+        };
+        let moment = ago.map(|time| Self::Ago(time.abs()));
+        let moment = moment.or_else(|_| text.parse().or_else(|_| utc()).map(Self::At));
+        moment.map_err(|_| {
+            "write a time ago, such as `30m` or `7d`, or `2027-01-04 12:00` in UTC".to_owned()
+        })
+    }
+
+    fn at(self, now: Timestamp) -> Timestamp {
+        match self {
+            Self::Ago(time) => now.checked_sub(time).unwrap_or(Timestamp::UNIX_EPOCH),
+            Self::At(time) => time,
+        }
+    }
+}
+
+pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Result<Exit> {
+    let now = Timestamp::now();
+    let period = TrafficPeriod::new(
+        args.since.at(now),
+        args.until.map_or(now, |it| it.at(now)),
+        now,
+    )?;
+    let Some((model, best)) = session.known_nodes()? else {
+        return Ok(Exit::Findings);
+    };
+    let named = args
+        .name
+        .as_ref()
+        .map(|name| traffic::sites_named(&model, name));
+    if named.as_ref().is_some_and(Vec::is_empty) {
+        let names = Text::list(model.sites.keys().map(|name| name.as_str()), MOST_NAMES);
+        match names.is_empty() {
+            true => bail!("the cluster has no sites"),
+            false => bail!(
+                "no site has that name, or serves an application with it; the sites are {}",
+                names.plain()
+            ),
+        }
+    }
+    let sites = model
+        .sites
+        .iter()
+        .filter(|(name, _)| named.as_ref().is_none_or(|all| all.contains(name)));
+    let sites =
+        BTreeMap::from_iter(sites.map(|(name, site)| (name.clone(), site.further().stack.clone())));
+    let path = session
+        .existing_state()
+        .map(|state| TrafficStore::path(&state, &model.cluster.name));
+    let store = path
+        .filter(|path| path.is_file())
+        .map(|path| TrafficStore::open(&path));
+    let store = store
+        .transpose()
+        .context("cannot open the worker's history of traffic")?;
+    let nodes = session.nodes_to_check(&model)?;
+    let observed = session.observe(&nodes, &model).await;
+    let summary = traffic::summary(&*nodes, &observed, store.as_ref(), sites, &period).await?;
+    let text = || summary.text(named.is_some(), &session.output.layout(), &Zoned::now());
+    session.output.result(&summary, text)?;
+    Ok(if summary.unread.is_empty() {
+        best
+    } else {
+        Exit::Findings
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_is_a_duration_or_a_date() {
+        let now: Timestamp = "2027-01-10T12:00:00Z".parse().unwrap();
+        for (text, wanted) in [
+            ("90m", "2027-01-10T10:30:00Z"),
+            ("1 week", "2027-01-03T12:00:00Z"),
+            ("2h ago", "2027-01-10T10:00:00Z"),
+            ("2027-01-04", "2027-01-04T00:00:00Z"),
+            ("2027-01-04 12:00", "2027-01-04T12:00:00Z"),
+            ("2027-01-04T12:00+01:00", "2027-01-04T11:00:00Z"),
+        ] {
+            assert_eq!(Moment::parse(text).unwrap().at(now).to_string(), wanted);
+        }
+        for text in ["", "7", "yesterday", "1 month"] {
+            assert!(Moment::parse(text).is_err(), "{text}");
+        }
+    }
+}

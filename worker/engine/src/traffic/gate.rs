@@ -1,0 +1,146 @@
+//! Chooses the sites whose visitors may fail a roll. The plan carries the choice.
+//!
+//! A stranger who floods a failing request could hold a roll back. So only an edit of the site or
+//! its stack counts, and never a renewal, a repair, or a node that catches up.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use windlass_model::ids::NodeName;
+use windlass_model::model::names::Label;
+use windlass_model::model::regressions::{RegressionId, RegressionKind};
+use windlass_model::model::traffic::TrafficPolicy;
+use windlass_model::model::{Defined, DefinedExt as _, Model, Site};
+use windlass_model::release::Bundle;
+use windlass_model::stored::{Extensible as _, Extension};
+use windlass_render::render::RequestCounter;
+
+use crate::plan::{ChangeKind, FileChange, Plan};
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct TrafficGate {
+    pub edges: BTreeMap<NodeName, RequestCounter>,
+    pub sites: BTreeMap<Label, GatedSite>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct GatedSite {
+    pub policy: TrafficPolicy,
+    pub stack: Option<String>,
+    /// Its stack changes, so a request meets the release at its instance.
+    pub at_instances: bool,
+    /// Its definition changes, so a request meets the release at its edge.
+    pub at_edges: bool,
+    /// Its stack runs a job in the first turn, which may break the former version too.
+    pub migrates: bool,
+    /// Prints the last error in its stack's log.
+    pub error_script: Option<String>,
+}
+
+impl Extension for TrafficGate {
+    const NAME: &'static str = "traffic-gate";
+    const VERSION: u32 = 1;
+    /// A worker that does not know it relies on the other gates.
+    const REQUIRED: bool = false;
+}
+
+impl TrafficGate {
+    pub fn of(plan: &Plan) -> Option<Self> {
+        plan.extension().ok().flatten()
+    }
+
+    pub fn new(model: &Model, bundle: &Bundle, plan: &Plan, accepted: &[RegressionId]) -> Self {
+        let edges = edges(bundle, plan);
+        let turns = plan.turns.values().filter(|turn| turn.base.is_some());
+        let changes = turns.flat_map(|turn| &turn.changes);
+        // The reasons of a renewed certificate or secret may include old edits that changed no file.
+        let plain = changes.clone().filter(|change| !change.secret);
+        let edited = BTreeSet::from_iter(plain.flat_map(reasons));
+        let own = changes.filter(|it| !reasons(it).any(|file| file.starts_with("secrets/")));
+        let stacks = BTreeSet::from_iter(own.flat_map(reasons).filter_map(stack_of));
+        let permanent = model.cluster.further().regressions().accept;
+        let accepted = [accepted, &permanent].concat();
+        let is_rolled_out = |node: &NodeName| plan.unchanged.contains_key(node);
+        let gated = |name: &Label, site: &Defined<Site>| {
+            let (policy, stack) = (site.further().traffic(), site.further().stack.as_deref());
+            let at_instances = stack.is_some_and(|stack| stacks.contains(stack))
+                && !model.instances(site).into_iter().any(is_rolled_out);
+            let at_edges = edited.contains(&*site.file) && !edges.keys().any(is_rolled_out);
+            let is_gated = policy.gate && !Self::is_accepted(name, &accepted);
+            (is_gated && (at_instances || at_edges)).then(|| GatedSite {
+                policy,
+                stack: stack.map(str::to_owned),
+                at_instances,
+                at_edges,
+                migrates: at_instances && stack.is_some_and(|stack| has_job(model, stack)),
+                error_script: None,
+            })
+        };
+        let sites = model.sites.iter().filter(|_| !edges.is_empty());
+        let sites = sites.filter_map(|(name, site)| Some((name.clone(), gated(name, site)?)));
+        Self {
+            sites: BTreeMap::from_iter(sites),
+            edges,
+        }
+    }
+
+    pub fn is_accepted(site: &Label, accepted: &[RegressionId]) -> bool {
+        let mut entries = accepted.iter();
+        entries.any(|it| it.kind == RegressionKind::RequestsFailing && it.subject == site.as_str())
+    }
+
+    pub fn store_in(&self, plan: &mut Plan) {
+        if !self.sites.is_empty() {
+            // If it cannot be stored, the roll relies on its other gates.
+            let _ = plan.set_extension(self);
+        }
+    }
+}
+
+fn reasons(change: &FileChange) -> impl Iterator<Item = &str> {
+    change.because.iter().map(|(file, _)| file.as_str())
+}
+
+fn stack_of(file: &str) -> Option<&str> {
+    Some(file.strip_prefix("stacks/")?.split_once('/')?.0)
+}
+
+/// The edges that take part in the roll, and had their counter before it.
+fn edges(bundle: &Bundle, plan: &Plan) -> BTreeMap<NodeName, RequestCounter> {
+    let releases = bundle.releases.iter().filter(|(node, _)| !plan.skips(node));
+    let edges = releases.filter_map(|(node, release)| {
+        let counter = RequestCounter::of(&release.meta)?;
+        let mut changes = plan.turns.get(node).into_iter().flat_map(|it| &it.changes);
+        let is_new =
+            changes.any(|it| it.kind == ChangeKind::Create && it.path.as_str() == counter.command);
+        (!is_new).then(|| (node.clone(), counter))
+    });
+    BTreeMap::from_iter(edges)
+}
+
+fn has_job(model: &Model, stack: &str) -> bool {
+    let mut stacks = model.definitions.get("stacks").into_iter().flatten();
+    let found = stacks.find(|(name, _)| name.as_str() == stack);
+    let services = found.and_then(|(_, stack)| stack["services"].as_object());
+    services.is_some_and(|all| all.values().any(|service| service["kind"] == "job"))
+}
+
+/// The versions that lead to the last one, the oldest first. A return drops the versions that it
+/// undoes, so that one of them is judged when it comes again.
+pub fn lineage<T>(versions: &[T], is_same: impl Fn(&T, &T) -> bool) -> Vec<&T> {
+    let mut kept: Vec<&T> = Vec::new();
+    for version in versions {
+        if let Some(index) = kept.iter().position(|other| is_same(other, version)) {
+            kept.truncate(index);
+        }
+        kept.push(version);
+    }
+    kept
+}
+
+/// Whether `new` ran before the last of the `earlier` versions, which begin with the oldest.
+pub fn is_return<T: PartialEq>(earlier: &[T], new: &T) -> bool {
+    let mut kept = lineage(earlier, T::eq);
+    kept.pop();
+    kept.contains(&new)
+}

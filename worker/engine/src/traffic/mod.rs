@@ -1,0 +1,32 @@
+//! Judges releases by the answers that visitors get. The edges count them (`counter`). During a
+//! roll, `soak` compares the new release with the former one. Afterwards, `watch` looks for a rise.
+//!
+//! Times are in seconds since 1970, as the edges count them.
+
+mod counter;
+mod gate;
+mod rise;
+mod route;
+#[cfg(test)]
+mod simulation;
+mod slots;
+mod soak;
+mod sums;
+mod tally;
+#[cfg(test)]
+mod tests;
+mod verdict;
+mod watch;
+
+pub use counter::{CountQuery, CountedRow, EdgeCount};
+pub use gate::{GatedSite, TrafficGate, is_return, lineage};
+pub use rise::Rise;
+pub use route::{RequestRoute, RouteScope};
+pub use slots::{Resolution, TrafficSlot, next_page};
+pub use soak::{SoakReading, SoakStep, Suspicion, TrafficSoak, TurnNodes};
+pub use sums::{DURATION_BOUNDS, RequestSums, RouteSums, SiteTraffic};
+pub use tally::Tally;
+pub use verdict::FailingRoute;
+pub use watch::{
+    BlamedRelease, ReleaseResult, SiteRelease, SiteWatch, TrafficIncident, WatchInput,
+};

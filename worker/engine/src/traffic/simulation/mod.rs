@@ -1,0 +1,6 @@
+//! Plays seeded traffic against the code that a worker runs. docs/traffic.md states the rates, which
+//! the tests print.
+
+mod roll;
+mod tests;
+mod world;

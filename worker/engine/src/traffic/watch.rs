@@ -1,0 +1,263 @@
+//! Follows one site between rolls: when a rise in failures becomes an incident, which release it
+//! began with, and when it is over.
+
+use serde::{Deserialize, Serialize};
+use windlass_model::model::traffic::TrafficPolicy;
+
+use super::rise::{Rise, Timeline, is_raised, last_failure, recovery};
+use super::route::RouteScope;
+use super::slots::TrafficSlot;
+use super::tally::Tally;
+
+/// Seconds that a rise must last, so that a restart raises no alert.
+const CONFIRMATION: i64 = 20;
+/// The same while a roll or a failover may end it unaided.
+const HEALING: i64 = 180;
+/// A recovery must be this certain, and last for so many seconds.
+const RECOVERED: f64 = 10.0;
+const CALM: i64 = 45;
+/// Seconds without a failure after which a rare route counts as recovered: after a change of the
+/// site, after a success, and without either.
+const QUIET_AFTER_CHANGE: i64 = 2 * 60;
+const QUIET_AFTER_SUCCESS: i64 = 10 * 60;
+const QUIET: i64 = 6 * 3600;
+/// Seconds after a release within which a rise is related to it: if the routes had no requests in
+/// between, and if they worked at first.
+const UNTRIED: i64 = 24 * 3600;
+const SOON: i64 = 15 * 60;
+/// Successes after a release that are so unlike the rise show that it began later.
+const WORKED: f64 = 7.0;
+/// No release is rolled back automatically after so many seconds. Owners have moved on by then.
+const LAST_ROLLBACK: i64 = 3600;
+
+/// A roll that changed the site or its stack.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SiteRelease {
+    pub result: ReleaseResult,
+    pub started: i64,
+    pub ended: i64,
+    pub commit: String,
+    pub subject: String,
+    /// The roll's name in the reports.
+    pub roll: Option<String>,
+    /// The commits of the site's latest former versions. The last of them ran before this roll.
+    pub former: Vec<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ReleaseResult {
+    RolledOut,
+    /// The roll failed, and left the former version in place.
+    Failed,
+    /// A rollback after the roll.
+    Undone,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BlamedRelease {
+    pub release: SiteRelease,
+    /// Otherwise the routes worked at first, and the release only came shortly before.
+    pub began_with_it: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TrafficIncident {
+    pub rise: Rise,
+    /// The rise's tally when the incident opened, which a recovery does not dilute.
+    pub opened_with: Tally,
+    pub blamed: Option<BlamedRelease>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SiteWatch {
+    #[default]
+    Quiet,
+    Suspected {
+        since: i64,
+    },
+    Open(Box<TrafficIncident>),
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct WatchInput<'a> {
+    /// The last week, the oldest first.
+    pub slots: &'a [TrafficSlot],
+    /// The oldest first.
+    pub releases: &'a [SiteRelease],
+    pub policy: &'a TrafficPolicy,
+    /// A roll is in progress, or a node or a service has just failed.
+    pub is_disturbed: bool,
+    pub now: i64,
+}
+
+impl SiteWatch {
+    #[must_use]
+    pub fn advance(self, input: &WatchInput<'_>) -> Self {
+        let since = match self {
+            _ if !input.policy.alert => return Self::Quiet,
+            Self::Open(incident) => return incident.advance(input),
+            Self::Suspected { since } => since.min(input.now),
+            Self::Quiet => input.now,
+        };
+        let Some(rise) = input.rise(None, i64::MIN) else {
+            return Self::Quiet;
+        };
+        // Another rise may have raised the suspicion.
+        let since = since.max(rise.since);
+        let wait = if input.is_disturbed {
+            HEALING
+        } else {
+            CONFIRMATION
+        };
+        // A scanner's burst has ended by now.
+        let is_lasting = rise.is_regression || rise.last_failure >= since;
+        match input.now - since >= wait && is_lasting {
+            true => Self::Open(Box::new(TrafficIncident::open(rise, input))),
+            false => Self::Suspected { since },
+        }
+    }
+
+    /// Seconds until the edges are read again.
+    pub fn interval(&self) -> u32 {
+        match self {
+            Self::Quiet => 60,
+            Self::Suspected { .. } => CONFIRMATION as u32,
+            Self::Open(_) => 30,
+        }
+    }
+
+    /// Where the next count should divide its periods, to show whether a rise has just ended.
+    pub fn mark(&self, now: i64) -> Option<i64> {
+        (*self != Self::Quiet).then_some(now - CONFIRMATION / 2)
+    }
+
+    pub fn incident(&self) -> Option<&TrafficIncident> {
+        match self {
+            Self::Open(incident) => Some(incident),
+            Self::Quiet | Self::Suspected { .. } => None,
+        }
+    }
+}
+
+impl<'a> WatchInput<'a> {
+    fn timeline(&self, known: Option<&'a RouteScope>) -> Timeline<'a> {
+        Timeline {
+            slots: self.slots,
+            ignored: &self.policy.ignore,
+            known,
+        }
+    }
+
+    /// A rise that has shown since the last roll of the site. A rollback has ended what came before it.
+    fn rise(&self, known: Option<&'a RouteScope>, from: i64) -> Option<Rise> {
+        let mut releases = self.releases.iter();
+        let undone = releases.rfind(|it| it.result != ReleaseResult::RolledOut);
+        let from = undone.map_or(from, |it| it.ended.max(from));
+        let rise = self.timeline(known).rise(from, self.now)?;
+        let last = self.releases.last();
+        last.is_none_or(|it| it.ended <= rise.last_failure)
+            .then_some(rise)
+    }
+
+    /// The release that the rise followed, unless it was undone. A later one has not repaired it.
+    fn blame(&self, rise: &Rise) -> Option<BlamedRelease> {
+        let mut releases = self
+            .releases
+            .iter()
+            .filter(|it| it.started < rise.first_end);
+        let release = releases.rfind(|it| it.result != ReleaseResult::Failed)?;
+        let mut later = self
+            .releases
+            .iter()
+            .filter(|it| it.started > release.started);
+        let is_undone =
+            later.any(|it| it.result == ReleaseResult::Undone && it.commit == release.commit);
+        let points = self.timeline(None).points(&rise.scope);
+        let between = points
+            .iter()
+            .filter(|it| it.start >= release.ended && it.start < rise.since);
+        let between: Tally = between.map(|it| it.sums.fair_tally()).sum();
+        let raised = rise.after.share().min(0.9);
+        let gap = rise.since - release.ended;
+        let began_with_it =
+            gap <= UNTRIED && -between.log_odds(raised, rise.usual_share().min(raised)) < WORKED;
+        let is_related = release.result == ReleaseResult::RolledOut
+            && !release.former.is_empty()
+            && !is_undone
+            && (began_with_it || gap <= SOON);
+        is_related.then(|| BlamedRelease {
+            release: release.clone(),
+            began_with_it,
+        })
+    }
+}
+
+impl TrafficIncident {
+    fn open(rise: Rise, input: &WatchInput<'_>) -> Self {
+        Self {
+            blamed: input.blame(&rise),
+            opened_with: rise.after,
+            rise,
+        }
+    }
+
+    fn advance(mut self: Box<Self>, input: &WatchInput<'_>) -> SiteWatch {
+        // A lasting incident must not hide what a later release breaks.
+        let known = match &self.rise.scope {
+            RouteScope::Site => &RouteScope::Route(self.rise.worst.clone()),
+            scope => scope,
+        };
+        let later = input
+            .rise(Some(known), self.rise.first_end)
+            .filter(|later| {
+                let is_blamed =
+                    |blamed: BlamedRelease| blamed.release.started >= self.rise.first_end;
+                later.is_regression && input.blame(later).is_some_and(is_blamed)
+            });
+        if let Some(later) = later.filter(|_| !input.is_disturbed) {
+            return SiteWatch::Open(Box::new(Self::open(later, input)));
+        }
+        let mut points = input.timeline(None).points(&self.rise.scope);
+        points.retain(|point| point.end > self.rise.since);
+        let Some(failed_at) = last_failure(&points) else {
+            return SiteWatch::Quiet;
+        };
+        self.rise.last_failure = failed_at;
+        self.rise.after = points.iter().map(|it| it.sums.sums.tally).sum();
+        // The roll may have outlasted the alert's delay, or its report come from another worker.
+        self.blamed = input.blame(&self.rise);
+        // A share that has only fallen part of the way is no recovery.
+        let usual = self.rise.usual_share();
+        let raised = points
+            .iter()
+            .rposition(|it| is_raised(it.sums.fair_tally(), usual));
+        let calm = &points[raised.map_or(0, |index| index + 1)..];
+        let recovery = recovery(calm, self.opened_with.share(), usual);
+        let mut changes = input.releases.iter();
+        let quiet = match points.last() {
+            _ if changes.any(|it| it.result != ReleaseResult::Failed && it.ended > failed_at) => {
+                QUIET_AFTER_CHANGE
+            }
+            Some(last) if last.start > failed_at => QUIET_AFTER_SUCCESS,
+            _ => QUIET,
+        };
+        let has_recovered = recovery.odds >= RECOVERED && input.now - recovery.since >= CALM;
+        match has_recovered || input.now - failed_at >= quiet {
+            true => SiteWatch::Quiet,
+            false => SiteWatch::Open(self),
+        }
+    }
+
+    /// The release to roll back automatically: one that its soak would have failed.
+    pub fn condemned(&self, policy: &TrafficPolicy, now: i64) -> Option<&SiteRelease> {
+        let blamed = self.blamed.as_ref().filter(|it| it.began_with_it)?;
+        let tolerance = f64::from(policy.tolerance.get()) / 100.0;
+        let is_condemned = policy.roll_back
+            && self.rise.is_regression
+            && self.opened_with.share() > tolerance
+            && now - blamed.release.ended <= LAST_ROLLBACK;
+        is_condemned.then_some(&blamed.release)
+    }
+}

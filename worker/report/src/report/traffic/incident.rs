@@ -1,0 +1,152 @@
+//! The alerts about a rise in a site's failed requests, and about an edge that counts none.
+
+use std::collections::BTreeSet;
+
+use jiff::{Timestamp, Zoned};
+use serde::{Deserialize, Serialize};
+use windlass_engine::traffic::{BlamedRelease, TrafficIncident};
+use windlass_model::ids::{NodeName, short_commit};
+use windlass_model::model::names::Label;
+use windlass_model::shell::shell_quote;
+
+use super::{failed_of, named};
+use crate::report::alert::{Alert, AlertKey, AlertKind};
+use crate::report::message::{Level, Message, Step, Text};
+use crate::report::times::when;
+
+/// How the blamed release is rolled back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Undo {
+    /// The worker does it.
+    Automatic,
+    /// It brought only new images.
+    Application,
+    /// It changed settings, and no roll has followed.
+    LatestRoll,
+    Revert,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TrafficAlert {
+    pub site: Label,
+    /// That defines the site.
+    pub file: String,
+    pub stack: Option<String>,
+    pub incident: TrafficIncident,
+    /// Set if the incident blames a release.
+    pub undo: Option<Undo>,
+}
+
+impl TrafficAlert {
+    pub fn key(site: &Label) -> AlertKey {
+        AlertKind::Traffic.about(format!("traffic/{site}"))
+    }
+
+    pub fn recovery(site: &Label) -> String {
+        format!("Requests for {site} no longer fail more often than usual.")
+    }
+
+    pub fn alert(&self, now: &Zoned) -> Alert {
+        let (site, TrafficIncident { rise, blamed, .. }) = (&self.site, &self.incident);
+        let mut headline = Text::from(format!("{} requests for ", failed_of(rise.after)));
+        if let Some((route, more)) = named(&rise.scope, &rise.worst) {
+            headline = headline.name(route).words(format!("{more} of "));
+        }
+        headline = headline.words(format!("{site} have failed"));
+        let cause = blamed.as_ref().filter(|blamed| blamed.began_with_it);
+        if let Some(blamed) = cause {
+            headline = headline.words(" since the release ").join(commit(blamed));
+        }
+        let level = match self.incident.opened_with.mostly_fails() {
+            true => Level::Trouble,
+            false => Level::Attention,
+        };
+        let time = |second| when(Timestamp::from_second(second).unwrap_or_default(), now);
+        let before = match rise.before.total() {
+            0 => "Before that, there were no requests.".to_owned(),
+            _ => format!("Before that, {} failed.", failed_of(rise.before)),
+        };
+        let mut message = Message::new(level, headline.words("."))
+            .about(format!("The failures began {}. {before}", time(rise.since)));
+        if let Some(blamed) = blamed.as_ref().filter(|_| cause.is_none()) {
+            let ended = time(blamed.release.ended);
+            let release = Text::from("The release ").join(commit(blamed));
+            message = message
+                .about(release.words(format!(" was rolled out {ended}, and worked at first.")));
+        }
+        let message = self.with_advice(message);
+        // A release that is named later is news.
+        let parts = BTreeSet::from([cause
+            .map_or("no release", |it| &it.release.commit)
+            .to_owned()]);
+        Alert {
+            parts,
+            ..Alert::new(Self::key(site), message)
+        }
+    }
+
+    fn with_advice(&self, mut message: Message) -> Message {
+        let blamed = self.incident.blamed.as_ref().zip(self.undo);
+        let undo = blamed.and_then(|(blamed, undo)| self.undo_command(blamed, undo));
+        let is_cause = blamed.is_some_and(|(blamed, _)| blamed.began_with_it);
+        if self.undo == Some(Undo::Automatic) {
+            message =
+                message.about("The worker rolls that release back, as `traffic.roll_back` asks.");
+        }
+        if let Some(command) = undo.as_ref().filter(|_| is_cause) {
+            message = message
+                .step(Step::new("Roll the release back; data stays as it is:").command(command));
+        }
+        if let Some(stack) = &self.stack {
+            let command = format!("windlass app logs {stack}");
+            message = message
+                .step(Step::new("Find the error in the application's log:").command(command));
+        }
+        let command = format!("windlass traffic {}", self.site);
+        message = message.step(Step::new("See which routes fail:").command(command));
+        if let Some(command) = undo.filter(|_| !is_cause) {
+            message = message
+                .step(Step::new("If the release is the cause, roll it back:").command(command));
+        }
+        message
+    }
+
+    /// Git's history includes failed releases, so `app rollback` gets the version that ran.
+    fn undo_command(&self, blamed: &BlamedRelease, undo: Undo) -> Option<String> {
+        let (site, former) = (&self.site, short_commit(blamed.release.former.last()?));
+        Some(match undo {
+            Undo::Automatic => return None,
+            Undo::Application => format!(
+                "windlass app rollback {} --to {former} --push",
+                self.stack.as_ref()?
+            ),
+            Undo::LatestRoll => "windlass rollback".to_owned(),
+            // A roll may have carried several commits, and other sites' changes.
+            Undo::Revert => {
+                let stack = self.stack.iter().map(|stack| format!(" stacks/{stack}"));
+                let paths = format!("{}{}", shell_quote(&self.file), String::from_iter(stack));
+                let commit = short_commit(&blamed.release.commit);
+                format!(
+                    "windlass pull && git diff --binary {commit} {former} -- {paths} | git apply --index \
+                     && git commit -m 'Roll {site} back' -- {paths} && git push"
+                )
+            }
+        })
+    }
+}
+
+fn commit(blamed: &BlamedRelease) -> Text {
+    Text::commit(&blamed.release.commit, &blamed.release.subject)
+}
+
+/// An edge answers, but its counter fails.
+pub fn uncounted(edge: &NodeName, error: &str) -> Alert {
+    let headline =
+        format!("The requests at {edge} cannot be counted, so their failures raise no alert.");
+    let step = Step::new("Try the counter again:")
+        .command("windlass traffic")
+        .evidence([error.to_owned()]);
+    let message = Message::new(Level::Attention, Text::from(headline)).step(step);
+    Alert::new(AlertKind::Vitals.about(format!("requests/{edge}")), message)
+}

@@ -1,0 +1,58 @@
+//! What a turn reports of its visitors' requests. A route has only plain characters, so it can stand
+//! in the stored message.
+
+use windlass_engine::regression::Regression;
+use windlass_engine::roll::{RollEvent, TurnAction};
+use windlass_engine::traffic::{FailingRoute, Suspicion};
+use windlass_model::ids::NodeName;
+use windlass_model::reason::ExplainedFailure;
+
+use super::{failed_of, named};
+
+/// "23 of 23 requests for POST /orders/* of shop failed".
+fn failures(found: &FailingRoute) -> String {
+    let routes =
+        named(&found.scope, &found.worst).map(|(route, more)| format!("{route}{more} of "));
+    let (after, routes) = (failed_of(found.after), routes.unwrap_or_default());
+    format!("{after} requests for {routes}{} failed", found.site)
+}
+
+/// Why a soak takes longer.
+pub fn awaited(suspicion: &Suspicion) -> String {
+    match suspicion {
+        Suspicion::Failing(found) => failures(found),
+        Suspicion::Hanging { site, requests: 1 } => {
+            format!("a request for {site} has no answer yet")
+        }
+        Suspicion::Hanging { site, requests } => {
+            format!("{requests} requests for {site} have no answer yet")
+        }
+    }
+}
+
+/// The turn's failure, as a regression that can be accepted. `error`: the stack, and the last error in its log.
+pub fn soak_failure(
+    node: &NodeName,
+    found: &FailingRoute,
+    error: Option<(&str, &str)>,
+) -> RollEvent {
+    let (after, before) = (failures(found), failed_of(found.before));
+    let message = match error {
+        Some((stack, cause)) => ExplainedFailure {
+            headline: &format!("{after} on {node}, against {before} before"),
+            cause,
+            command: Some(&format!("windlass app logs {stack} --failed")),
+            remedy: None,
+        }
+        .as_fatal(),
+        None => format!("{node}: {after}, against {before} before"),
+    };
+    RollEvent::Failed {
+        node: node.clone(),
+        act: TurnAction::Soak,
+        what: Regression::FAILURE.to_owned(),
+        message,
+        log: vec![Regression::entry(&found.id(), &format!("{node}: {after}"))],
+        culprit: None,
+    }
+}

@@ -1,0 +1,185 @@
+//! Reads the edges' counts during a soak, for as long as `TrafficSoak` wants them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::join_all;
+use tokio::time::{Duration, Instant, sleep_until};
+use windlass_adapters::ports::{NodeWriter, Prober};
+use windlass_engine::plan::Plan;
+use windlass_engine::regression::ComparisonWarning;
+use windlass_engine::roll::{Hold, RollEvent};
+use windlass_engine::traffic::{
+    CountQuery, EdgeCount, GatedSite, SoakReading, SoakStep, TrafficGate, TrafficSoak, TurnNodes,
+};
+use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
+use windlass_model::model::regressions::RegressionId;
+use windlass_model::release::Bundle;
+use windlass_model::stored::ProbeView;
+use windlass_report::report::traffic::{awaited, soak_failure};
+
+use super::application_log::last_error_script;
+use super::executor::StepExecutor;
+use super::observer::AwaitedGate;
+use crate::traffic::count;
+
+const LABEL: &str = "visitors' requests succeed";
+const ERROR_SECONDS: u32 = 15;
+const LONGEST_ERROR: usize = 300;
+
+/// The caller then removes the sites that return to an earlier version.
+pub fn traffic_gate(
+    model: &Model,
+    bundle: &Bundle,
+    plan: &Plan,
+    accepted: &[RegressionId],
+) -> TrafficGate {
+    let mut gate = TrafficGate::new(model, bundle, plan, accepted);
+    let releases = || bundle.releases.values().map(|it| &it.meta);
+    for site in gate.sites.values_mut() {
+        let stack = site.stack.as_deref();
+        site.error_script = stack.and_then(|it| last_error_script(releases(), it));
+    }
+    gate
+}
+
+struct Counting<'a, N, P> {
+    executor: &'a StepExecutor<N, P>,
+    gate: &'a TrafficGate,
+    turn: &'a NodeName,
+    /// An edge that has failed is not waited for again.
+    failed: BTreeSet<NodeName>,
+    /// How far each edge has counted, by its own clock.
+    until: BTreeMap<NodeName, i64>,
+}
+
+impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
+    /// The turn's failure, if its visitors' requests show one. `pending`: the nodes that are not in
+    /// service with their new release yet.
+    pub(super) async fn judge_traffic(
+        &self,
+        hold: &Hold,
+        pending: &BTreeSet<NodeName>,
+    ) -> Option<RollEvent> {
+        let gate = TrafficGate::of(&self.plan).filter(|_| hold.at_least > 0)?;
+        let began = Instant::now();
+        let nodes = TurnNodes::new(&self.plan, &hold.node, pending);
+        let deadline = self.plan.timing.healthy_deadline;
+        let age = || u32::try_from(began.elapsed().as_secs()).unwrap_or(u32::MAX);
+        let mut soak = TrafficSoak::new(&gate, nodes, hold.at_least, deadline);
+        let mut counting = Counting {
+            executor: self,
+            gate: &gate,
+            turn: &hold.node,
+            failed: BTreeSet::new(),
+            until: BTreeMap::new(),
+        };
+        loop {
+            match soak.next() {
+                SoakStep::Pass => return None,
+                SoakStep::Fail(found) => {
+                    let site = gate.sites.get(&found.site)?;
+                    let error = self.last_error(&hold.node, site).await;
+                    let error = site.stack.as_deref().zip(error.as_deref());
+                    return Some(soak_failure(&hold.node, &found, error));
+                }
+                SoakStep::Baseline(sites) => {
+                    let roll_age = self.clock.now().duration_since(self.roll_began).as_secs();
+                    let query = TrafficSoak::baseline_query(sites.clone(), roll_age, age().into());
+                    soak.add_baseline(&sites, counting.all(|_| query.clone()).await.values());
+                }
+                SoakStep::Count { at, suspicion } => {
+                    if let Some(seen) = suspicion.as_ref().map(awaited) {
+                        let (node, label, seen) = (&hold.node, LABEL, seen.as_str());
+                        self.observer
+                            .waiting(node, Some(&AwaitedGate { node, label, seen }));
+                    }
+                    sleep_until(began + Duration::from_secs(at.into())).await;
+                    let at = age();
+                    let edges = counting.further(at).await;
+                    // Afterwards, so that it notices what the counts already show.
+                    let is_degraded =
+                        suspicion.is_some() && self.has_degraded_dependency(hold).await;
+                    soak.add(&SoakReading {
+                        at,
+                        edges,
+                        is_degraded,
+                    });
+                }
+            }
+        }
+    }
+
+    /// Probes the commands of the components that the roll leaves alone, such as a database's.
+    async fn has_degraded_dependency(&self, hold: &Hold) -> bool {
+        let changes = self.plan.turns.values().flat_map(|turn| &turn.changes);
+        let changed = BTreeSet::from_iter(changes.map(|change| &change.component));
+        let (probes, mut results) = (self.probes(), Vec::new());
+        for watched in &hold.gates {
+            let is_command = matches!(
+                ProbeView::of(&watched.gate.probe),
+                ProbeView::Command { .. }
+            );
+            if is_command && !changed.contains(&watched.gate.component) {
+                results.push(probes.probe(&watched.node, &watched.gate));
+            }
+        }
+        join_all(results).await.iter().any(|result| !result.ok)
+    }
+
+    async fn last_error(&self, node: &NodeName, site: &GatedSite) -> Option<String> {
+        let script = site.error_script.as_ref()?;
+        let (status, output) = self.nodes.run(node, script, ERROR_SECONDS).await.ok()?;
+        let line = output.lines().rfind(|line| !line.trim().is_empty());
+        Some(
+            line.filter(|_| status == Some(0))?
+                .chars()
+                .take(LONGEST_ERROR)
+                .collect(),
+        )
+    }
+}
+
+impl<N: NodeWriter, P> Counting<'_, N, P> {
+    /// The requests since the last reading. `age`: the seconds since the soak began.
+    async fn further(&mut self, age: u32) -> BTreeMap<NodeName, EdgeCount> {
+        let (until, start) = (self.until.clone(), -i64::from(age));
+        let query = |edge: &NodeName| CountQuery {
+            times: vec![until.get(edge).copied().unwrap_or(start), 0],
+            by_instance: true,
+            ..CountQuery::default()
+        };
+        let counts = self.all(query).await;
+        self.until
+            .extend(counts.iter().map(|(edge, it)| (edge.clone(), it.end)));
+        counts
+    }
+
+    async fn all(
+        &mut self,
+        query: impl Fn(&NodeName) -> CountQuery,
+    ) -> BTreeMap<NodeName, EdgeCount> {
+        let (nodes, mut calls) = (&*self.executor.nodes, Vec::new());
+        for (edge, counter) in self
+            .gate
+            .edges
+            .iter()
+            .filter(|(it, _)| !self.failed.contains(*it))
+        {
+            let query = query(edge);
+            calls.push(async move { (edge.clone(), count(nodes, edge, counter, &query).await) });
+        }
+        let mut counts = BTreeMap::new();
+        for (edge, result) in join_all(calls).await {
+            match result {
+                Ok(count) => drop(counts.insert(edge, count)),
+                Err(error) => {
+                    let warning = ComparisonWarning::NotCounted(edge.clone(), format!("{error:#}"));
+                    self.executor.observer.compared(self.turn, &warning);
+                    self.failed.insert(edge);
+                }
+            }
+        }
+        counts
+    }
+}

@@ -1,0 +1,65 @@
+//! What the traffic monitor shares: in memory with the worker's other parts, and in its database
+//! with `windlass status` and its own next start.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use jiff::Zoned;
+use serde::{Deserialize, Serialize};
+use windlass_adapters::store::StoreError;
+use windlass_adapters::store::traffic::TrafficStore;
+use windlass_engine::traffic::{SiteRelease, SiteWatch};
+use windlass_model::ids::{ClusterName, NodeName};
+use windlass_model::model::names::Label;
+use windlass_report::report::alert::Alert;
+use windlass_report::report::traffic::{TrafficAlert, uncounted};
+
+/// Seconds after which the stored alerts are those of a worker that has stopped.
+const STALE: i64 = 10 * 60;
+/// Seconds for which a counter may fail without an alert.
+const UNCOUNTED: i64 = 5 * 60;
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct StoredWatch {
+    /// Without the quiet ones.
+    pub(crate) sites: BTreeMap<Label, SiteWatch>,
+    pub(crate) alerts: Vec<TrafficAlert>,
+    /// Since when an edge's requests cannot be counted, and why.
+    pub(crate) unread: BTreeMap<NodeName, (i64, String)>,
+}
+
+impl StoredWatch {
+    pub(crate) fn uncounted(&self, now: &Zoned) -> impl Iterator<Item = Alert> {
+        let latest = now.timestamp().as_second() - UNCOUNTED;
+        let lasting = self
+            .unread
+            .iter()
+            .filter(move |(_, (since, _))| *since <= latest);
+        lasting.map(|(edge, (_, error))| uncounted(edge, error))
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct TrafficView {
+    pub(crate) store: TrafficStore,
+    /// Whether any edge has a counter.
+    pub(crate) is_counted: bool,
+    /// Of the sites that have had requests.
+    pub(crate) releases: BTreeMap<Label, Vec<SiteRelease>>,
+    pub(crate) watch: StoredWatch,
+    /// The sites whose incidents have ended since the worker started.
+    pub(crate) recovered: BTreeSet<Label>,
+}
+
+/// The open alerts of the worker with this state directory.
+pub async fn stored_alerts(state: &Path, cluster: &ClusterName) -> Result<Vec<Alert>, StoreError> {
+    let (path, now) = (TrafficStore::path(state, cluster), Zoned::now());
+    if !path.is_file() {
+        return Ok(Vec::new());
+    }
+    let stored = TrafficStore::open(&path)?.watch::<StoredWatch>().await?;
+    let current = stored.filter(|(at, _)| now.timestamp().as_second() - at < STALE);
+    let watch = current.unzip().1.unwrap_or_default();
+    let alerts = watch.alerts.iter().map(|alert| alert.alert(&now));
+    Ok(alerts.chain(watch.uncounted(&now)).collect())
+}
