@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """edge.py WINDLASS: requests a second through the rendered haproxy.cfg and through a plain HAProxy, as a Markdown table.
 
-Needs root, haproxy and wrk. The application is another HAProxy that answers at once, which is the edge's worst case.
+Needs root, haproxy, journald and wrk. The application is another HAProxy that answers at once, which is the edge's worst case.
 """
 
 import os
 import re
+import resource
 import shutil
 import socket
 import subprocess
@@ -18,12 +19,16 @@ from pathlib import Path
 from statistics import median
 
 ROUNDS = 3
+# The cost of one rule is smaller than the noise between two rounds.
+PAIRS = 15
 HOST = "app.example.org"
 PORT = 9100
 WRK = ["wrk", "-t1", "-c32", "-d1s", "-H", f"Host: {HOST}", "http://127.0.0.1/"]
 DEFAULTS = "global\n maxconn 4000\ndefaults\n mode http\n timeout connect 5s\n timeout client 60s\n timeout server 60s\n"
 APPLICATION = f"{DEFAULTS}frontend app\n bind :{PORT}\n http-request return content-type text/plain string ok\n"
 PLAIN = f"{DEFAULTS}listen plain\n bind :80\n server app 127.0.0.1:{PORT}\n"
+COUNTER = "/run/counter/count-requests"
+JOURNAL = "/run/systemd/journal/dev-log"
 LOGGING = " log /dev/log local0\n option httplog\n option forwardfor\n"
 
 
@@ -50,6 +55,7 @@ def render(windlass: str) -> str:
         command = [windlass, "render", "--quiet", "-C", str(repository), "--node", "vps1", "--out", f"{folder}/out"]
         subprocess.run(command, check=True, stdout=sys.stderr)
         shutil.copytree(f"{folder}/out/vps1/etc/haproxy", "/etc/haproxy", dirs_exist_ok=True)
+        shutil.copytree(f"{folder}/out/vps1/usr/local/lib/windlass/haproxy", Path(COUNTER).parent, dirs_exist_ok=True)
     return Path("/etc/haproxy/haproxy.cfg").read_text()
 
 
@@ -92,6 +98,28 @@ def measure(config: str) -> tuple[float, float]:
     return float(found[2]), used / int(found[1])
 
 
+def counting_cost(edge: str) -> tuple[int, float]:
+    """Returns the requests that the counter found in a real journal, and its processor time for each."""
+    subprocess.run(["mount", "-t", "tmpfs", "none", "/var/log"], check=True)
+    # No systemd gives HAProxy a unit here.
+    Path(COUNTER).write_text(Path(COUNTER).read_text().replace("_SYSTEMD_UNIT=haproxy.service", ""))
+    with subprocess.Popen(["/lib/systemd/systemd-journald"], stderr=subprocess.DEVNULL) as journald:
+        while not Path(JOURNAL).exists():
+            if journald.poll() is not None:
+                sys.exit("journald has not started")
+            time.sleep(0.02)
+        with haproxy(edge.replace("log /dev/log", f"log {JOURNAL}").replace("chroot ", "# "), 80):
+            subprocess.check_output([*WRK, "-d5s"])
+        journald.terminate()
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    rows = subprocess.check_output(["sh", COUNTER, "-60", "0"], text=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    requests = sum(int(row.split()[6]) for row in rows.splitlines() if row.startswith("row "))
+    if not requests:
+        sys.exit(f"nothing was counted:\n{rows}")
+    return requests, (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) * 1e6 / requests
+
+
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
@@ -109,11 +137,16 @@ def main() -> None:
     with haproxy(APPLICATION, PORT), socket.socket(type=socket.SOCK_DGRAM) as syslog:
         syslog.bind(("127.0.0.1", 514))
         rounds = [[measure(config) for config in configs.values()] for _ in range(ROUNDS)]
+        unmarked = re.sub(r".*set-log-level.*", "", edge)
+        marking = median(measure(edge)[0] / measure(unmarked)[0] for _ in range(PAIRS))
+        counted, counting = counting_cost(edge)
     rates = [median(rate for rate, _ in samples) for samples in zip(*rounds, strict=True)]
     costs = [median(cost for _, cost in samples) for samples in zip(*rounds, strict=True)]
     print("| Proxy | Requests a second | ÷ plain | Processor time for each request |\n|---|--:|--:|--:|")
     for name, rate, cost in zip(configs, rates, costs, strict=True):
         print(f"| {name} | {rate:,.0f} | {rate / rates[0]:.2f} | {cost:.0f} µs |")
+    print(f"\nThe rule that marks Windlass' probes changes the edge's requests a second by {marking - 1:+.1%}.")
+    print(f"Counting {counted:,} requests in the journal took {counting:.1f} µs of processor time for each.")
 
 
 if __name__ == "__main__":
