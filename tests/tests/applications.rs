@@ -8,3 +8,4 @@ mod main_job;
 mod one_node;
 mod recovery;
 mod releases;
+mod visitors;

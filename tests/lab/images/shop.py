@@ -44,6 +44,10 @@ class Shop(BaseHTTPRequestHandler):
         self.wfile.write(body.encode())
 
     def store(self):
+        if VERSION.endswith("typo"):
+            raise KeyError("price")
+        if VERSION == "hang":
+            time.sleep(3600)
         name = self.path.rsplit("/", 1)[1]
         sql("INSERT INTO visits VALUES (%s)", name)
         if UPLOADS.is_dir():
@@ -53,6 +57,9 @@ class Shop(BaseHTTPRequestHandler):
                 os.fsync(file.fileno())
 
     def do_GET(self):
+        if VERSION == "reset" and self.path.startswith("/items/"):
+            self.close_connection = True
+            return
         self.answer(lambda: sql("SELECT 1 FROM visits LIMIT 1"))
 
     def do_POST(self):

@@ -112,7 +112,7 @@ impl Platform {
         let name = format!("/{image}:");
         let compose = fs::read_to_string(self.cluster.checkout().join(&path))?;
         let (_, rest) = compose.split_once(&name).context("no image")?;
-        let old = rest.split_whitespace().next().context("no tag")?;
+        let old = rest.split(['"', ' ', '\n']).next().context("no tag")?;
         self.cluster
             .replace(&path, &format!("{name}{old}"), &format!("{name}{tag}"))?;
         self.cluster.commit(&format!("Deploy {stack} {tag}"))

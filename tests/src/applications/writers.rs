@@ -23,14 +23,27 @@ impl Writers {
 
     /// For any site. Each path begins with `run`.
     pub fn at(platform: &Platform, site: &str, run: &str) -> Result<Self> {
+        Self::with(platform, site, run, &["--data", ""])
+    }
+
+    /// The same with GET, which an edge may repeat at another instance.
+    pub fn reading(platform: &Platform, site: &str, run: &str) -> Result<Self> {
+        Self::with(platform, site, run, &[])
+    }
+
+    fn with(platform: &Platform, site: &str, run: &str, options: &[&str]) -> Result<Self> {
         let mut writers = Self {
             processes: Vec::new(),
             logs: Vec::new(),
         };
         for edge in platform.edges() {
-            let log = platform.cluster.dir().join(format!("writer-{run}-{edge}"));
+            let log = platform
+                .cluster
+                .dir()
+                .join(format!("writer-{run}-{edge}").replace('/', "-"));
             let mut curl = platform.curl(edge, site);
-            curl.args(["--rate", "3/s", "--data", "", "--output", "/dev/null"])
+            curl.args(["--rate", "3/s", "--output", "/dev/null"])
+                .args(options)
                 // curl buffers its standard output.
                 .arg("--write-out")
                 .arg("%{stderr}%{http_code} %{url} %{errormsg}%header{x-error}\n")

@@ -139,13 +139,17 @@ impl Worker {
         Said::of(command.args(arguments).arg("--config").arg(&self.config))
     }
 
-    /// `windlass status` as on the worker's machine, without a checkout.
     pub fn status(&self, options: &[&str]) -> anyhow::Result<Said> {
+        self.on_its_machine(&[&["status"], options].concat())
+    }
+
+    /// `windlass ARGUMENTS` as on the worker's machine, without a checkout.
+    pub fn on_its_machine(&self, arguments: &[&str]) -> anyhow::Result<Said> {
         let mut command = Command::new(&self.program);
         command
             .current_dir("/")
             .env("WINDLASS_CONFIG", &self.config);
-        Said::of(command.arg("status").args(options))
+        Said::of(command.args(arguments))
     }
 
     /// kill -9, as a crash would.

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use windlass_tests::applications::{Platform, Writers};
 
 use super::fixture::{FOUR, SHOP, first_push, has_rows};
-use super::recovery;
+use super::{recovery, visitors};
 
 #[test]
 #[ignore = "lab: needs root"]
@@ -13,6 +13,7 @@ fn the_shop_survives_releases_and_a_power_cut() -> Result<()> {
     let platform = Platform::new(&FOUR, &["galera", "gluster"], &components)?;
     first_push(&platform, SHOP)?;
     no_release_fails_a_request(&platform)?;
+    visitors::their_failures_stop_or_undo_a_release(&platform, "2")?;
     recovery::two_sites_return_after_all_nodes_are_killed(&platform)
 }
 

@@ -24,9 +24,9 @@ SCRIPT = Path(__file__).with_suffix(".sh")
 STORY = """
     begin guide-1 soak_briefly guide-2 guide-3 guide-4 guide-5 guide-6 add_archive guide-7 backups restore
     fill_archive start_ordering guide-8 certificates secrets screenshot clean
-    forget_alerts interrupt takes_orders guide-9 is_healthy had_no_alert has_every_order
+    forget_alerts interrupt takes_orders guide-9 is_healthy had_no_alert undoes_a_typo has_every_order
     lead_on_vps1 has_enough_memory power_off_primary leaves_dns takes_orders_again
-    guide-10 release_shop guide-11.1 add_album guide-11.2 guide-11.3 serves_both had_one_alert has_every_order
+    guide-10 has_traffic_history release_shop guide-11.1 add_album guide-11.2 guide-11.3 serves_both had_one_alert has_every_order
     guide-12.1 reinstall limit_memory guide-12.2
     power_off_primary leaves_dns takes_orders_again had_one_alert_of_it
     stop_ordering has_every_order has_archive serves_both runs_a_worker has_enough_memory compare

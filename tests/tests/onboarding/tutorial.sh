@@ -140,7 +140,7 @@ screenshot() {
     timeout 120 windlass worker ui >/dev/null 2>&1 &
     trap 'kill $!' EXIT
     curl -fsSo/dev/null --retry 6 --retry-all-errors $url
-    timeout 90 chromium-headless-shell --no-sandbox --hide-scrollbars --window-size=1100,1000 --timeout=10000 \
+    timeout 90 chromium-headless-shell --no-sandbox --hide-scrollbars --window-size=1100,1180 --timeout=10000 \
         "--screenshot=$results/web-ui.png" $url
 }
 
@@ -242,6 +242,34 @@ has_every_order() {
         [ -z "$missing" ] || fail "$node has LOST these $found: $(xargs <<<"$missing")"
     done
     echo "$node has the rows and receipts of all $(wc -l <~/acknowledged) acknowledged orders; $(grep -c failed "$orders") failed"
+}
+
+# Visitors' requests
+
+# Nobody orders during the roll. Three workers then find the same failures.
+undoes_a_typo() {
+    stop_ordering
+    forget_alerts
+    sed -i s/get_or_create/get_or_crate/ stacks/shop/app/shop/views.py
+    echo 'traffic: { roll_back: true }' >>sites/shop.yaml
+    commit 'Break the orders at night'
+    git push 2>&1 | tee /dev/stderr | grep 'Rolled out'
+    pace 1
+    setsid -f flock ~/orders.lock bash "$0" order_continually "$results" >>"$results/orders.log" 2>&1
+    eventually has_taken 3 $EPOCHSECONDS
+    pace 5
+    eventually grep -q 'Resolved' "$alerts"
+    cat "$alerts"
+    [ "$(titles | wc -l)" = 1 ]
+    titles | grep 'requests for POST /orders/\* of shop have failed since the release'
+    git revert --no-edit HEAD
+    git push
+    is_healthy
+}
+
+# The guide's broken orders were all answered by vps1, which is now off.
+has_traffic_history() {
+    { windlass traffic shop --since 1d || true; } | tee /dev/stderr | grep '^POST /orders/first .*%'
 }
 
 # The loss of a node. tutorial.rs carries out what ~/request says.
