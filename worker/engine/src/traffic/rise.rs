@@ -23,6 +23,9 @@ const RECENT: i64 = 5 * 60;
 const REGULARS_SLOTS: usize = 20;
 /// The latest requests rule a rise out if the usual share explains them so much better.
 const RECOVERY: f64 = 4.0;
+/// A recovery must be this certain, and last for so many seconds.
+pub(super) const RECOVERED: f64 = 10.0;
+pub(super) const CALM: i64 = 45;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rise {
@@ -102,8 +105,10 @@ impl Timeline<'_> {
         let regulars = Regulars::of(served.take(REGULARS_SLOTS));
         let (mut window, last_failure) = (RouteSums::default(), last_failure(&points)?);
         let mut best: Option<(f64, usize, bool)> = None;
+        let mut pause = Pause::default();
         for (index, point) in points.iter().enumerate().rev() {
             window.add(&point.sums);
+            pause.add_earlier(point, usual_share(usual_tallies[index]));
             if point.start < from || point.sums.sums.tally.failed == 0 {
                 continue;
             }
@@ -120,6 +125,7 @@ impl Timeline<'_> {
             let evidence = tally.evidence(usual);
             if (scope == RouteScope::Site || before.succeeded > before.failed)
                 && is_raised(tally, usual)
+                && !pause.is_recovery(tally.share(), usual)
                 && best.is_none_or(|(most, ..)| evidence > most)
                 && recovery(&points[index..], tally.share(), usual).odds < RECOVERY
             {
@@ -168,6 +174,41 @@ impl Timeline<'_> {
     }
 }
 
+/// The busiest stretch of a window in which failures were as rare as usual. A rise never reaches
+/// back across a recovery, or it would be blamed on the release of an earlier incident.
+#[derive(Default)]
+struct Pause {
+    busiest: Tally,
+    /// The stretch at the window's start, and its end.
+    current: Option<(Tally, i64)>,
+}
+
+impl Pause {
+    fn add_earlier(&mut self, point: &Point, usual: f64) {
+        let own = point.sums.fair_tally();
+        if own.share() > usual + MARGIN {
+            self.current = None;
+            return;
+        }
+        let (tally, end) = self
+            .current
+            .get_or_insert_with(|| (Tally::default(), point.end));
+        *tally += own;
+        if *end - point.start >= CALM && tally.succeeded > self.busiest.succeeded {
+            self.busiest = *tally;
+        }
+    }
+
+    fn is_recovery(&self, raised: f64, usual: f64) -> bool {
+        -self.busiest.log_odds(at_most_broken(raised, usual), usual) >= RECOVERED
+    }
+}
+
+/// Even a broken route may succeed now and then.
+fn at_most_broken(share: f64, usual: f64) -> f64 {
+    share.min(0.9_f64.max((1.0 + usual) / 2.0))
+}
+
 impl Rise {
     pub(super) fn usual_share(&self) -> f64 {
         usual_share(self.before)
@@ -211,8 +252,7 @@ pub(super) struct Recovery {
 }
 
 pub(super) fn recovery(points: &[Point], raised: f64, usual: f64) -> Recovery {
-    // Even a broken route may succeed now and then.
-    let raised = raised.min(0.9_f64.max((1.0 + usual) / 2.0));
+    let raised = at_most_broken(raised, usual);
     let mut best = Recovery {
         odds: 0.0,
         since: i64::MAX,

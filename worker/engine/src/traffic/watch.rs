@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use windlass_model::model::traffic::TrafficPolicy;
 
-use super::rise::{Rise, Timeline, is_raised, last_failure, recovery};
+use super::rise::{CALM, RECOVERED, Rise, Timeline, is_raised, last_failure, recovery};
 use super::route::RouteScope;
 use super::slots::TrafficSlot;
 use super::tally::Tally;
@@ -13,9 +13,6 @@ use super::tally::Tally;
 const CONFIRMATION: i64 = 20;
 /// The same while a roll or a failover may end it unaided.
 const HEALING: i64 = 180;
-/// A recovery must be this certain, and last for so many seconds.
-const RECOVERED: f64 = 10.0;
-const CALM: i64 = 45;
 /// Seconds without a failure after which a rare route counts as recovered: after a change of the
 /// site, after a success, and without either.
 const QUIET_AFTER_CHANGE: i64 = 2 * 60;

@@ -105,6 +105,24 @@ fn a_rise_opens_once_names_its_release_and_ends() {
 }
 
 #[test]
+fn an_incident_that_has_ended_is_no_part_of_the_next() {
+    let policy = TrafficPolicy {
+        roll_back: true,
+        ..TrafficPolicy::default()
+    };
+    // The second release takes the first back. Only the latest one could be rolled back.
+    let (first, calm) = ("RfffffffR", ".".repeat(20));
+    let late = format!("{first}.{}Rff", "_".repeat(60));
+    for (minutes, wanted) in [
+        (late, 'X'),
+        (format!("{first}{calm}ff"), '!'),
+        (format!("{first}..11"), '.'),
+    ] {
+        assert_eq!(play(&minutes, &policy).pop(), Some(wanted), "{minutes}");
+    }
+}
+
+#[test]
 fn only_a_release_that_its_soak_would_have_failed_is_rolled_back() {
     let policy = TrafficPolicy {
         roll_back: true,
