@@ -2,7 +2,7 @@
 # Keeps the bare repositories of several workers equal. It runs in one of them.
 #   (no argument)  as Git's `proc-receive` hook: a push succeeds only once most workers have it
 #   --catch-up     completes missed and interrupted pushes, and lists diverged refs in the file `diverged`
-#   --repair       also merges diverged refs
+#   --repair       also merges diverged refs, and leaves a branch with conflicts to the owner, whose remote is $2
 #   --enable       configures Git to use this hook, if there are peers
 #   --joining      marks a new repository, which counts for no majority until it has caught up
 #
@@ -24,7 +24,7 @@ readonly INTERRUPTED=1 NO_MAJORITY=2 DIVERGED=3 OUTDATED=4
 readonly GIT_THERE='$([ "$(id -u)" = 0 ] || echo sudo -n) env WINDLASS_REPLICA=1 git \
     -c transfer.hideRefs=!refs/replication -c uploadpack.allowAnySHA1InWant=true'
 
-mode=${1:-}
+mode=${1:-} remote=${2:-origin}
 # This replica is named `.`.
 read -ra replicas <<<". $(git config windlass.peers)"
 reachable=("${replicas[@]}") unreachable=''
@@ -148,7 +148,11 @@ most_replicated_first() {
 
 # merged_value CANDIDATE...: a merge rewinds no worker's branch, and every clone can pull it.
 merged_value() {
-    local id tree merged=$NONE
+    local id side tree merged=$NONE resolved=${listed[. $ref-diverged-resolved]:-$NONE}
+    if [[ $resolved != "$NONE" && $(current_value "$resolved" "$@") == "$resolved" ]]; then
+        echo "$resolved"
+        return
+    fi
     for id in $(most_replicated_first "$@"); do
         if contains "$merged" "$id"; then continue; fi
         if contains "$id" "$merged"; then
@@ -159,6 +163,10 @@ merged_value() {
         else
             say "$ref: merging ${id:0:8} into ${merged:0:8}"
             if ! tree=$(git merge-tree --write-tree "$merged" "$id" 2>/dev/null); then
+                if [[ $ref == refs/heads/* && $ref != "$SOURCES" ]]; then
+                    for side; do [[ $side == "$NONE" ]] || git update-ref "$ref-diverged-${side:0:8}" "$side"; done
+                    return 1
+                fi
                 tree="$merged^{tree}"
                 # Sources are found anywhere in their branch's history.
                 [[ $ref == "$SOURCES" ]] ||
@@ -350,7 +358,7 @@ settle_all() {
         agree "$ref" && continue
         outcome=$? failed=1
         ((outcome != NO_MAJORITY)) || { say "$(explain $outcome)" && return 1; }
-        say "$ref: $(explain $outcome)"
+        [[ $mode == --repair && $outcome == "$DIVERGED" ]] || say "$ref: $(explain $outcome)"
         ((outcome != DIVERGED)) || diverged+=" $ref"
     done
     if [[ $diverged ]]; then echo "diverged:$diverged" >diverged; else rm -f diverged; fi
@@ -363,6 +371,32 @@ is_all_settled() {
     list_replicas
     is_majority "${reachable[@]}" || return
     for ref in $(known_refs); do read_votes && is_settled || return; done
+}
+
+# The owner merges the sides in a checkout, because choosing one would deploy without the other's changes.
+explain_conflicts() {
+    local ref side sides refs=()
+    [[ ! -e diverged ]] || read -ra refs < <(cut -d : -f 2 diverged)
+    for ref in "${refs[@]}"; do
+        sides=$(git for-each-ref --format='%(refname:lstrip=2)' "$ref-diverged-[0-9a-f]*")
+        [[ $sides ]] || { say "$ref: it could not be merged" && continue; }
+        say "the workers' commits on ${ref#refs/heads/} conflict, so it stays as it is. Merge them in your checkout, and commit each resolution:"
+        printf '    git fetch %s\n' "$remote" >&2
+        for side in $sides; do printf '    git merge %q\n' "$remote/$side" >&2; done
+        printf '    git push %s %q\n    windlass worker repair\n' "$remote" "HEAD:$ref-diverged-resolved" >&2
+    done
+}
+
+# A deletion needs all workers. Without them these branches stay, which does no harm.
+delete_merged_sides() {
+    local id side
+    [[ -z $unreachable ]] || return 0
+    while read -r id side; do
+        if [[ $side =~ ^(.*)-diverged-(resolved|[0-9a-f]{8})$ && ${listed[. ${BASH_REMATCH[1]}]:-} ]] &&
+            git merge-base --is-ancestor "$id" "${BASH_REMATCH[1]}"; then
+            push_ref "$side" "$id" "$NONE" </dev/null
+        fi
+    done < <(git for-each-ref --format='%(objectname) %(refname)' refs/heads)
 }
 
 admit_joining() {
@@ -401,9 +435,11 @@ case $mode in
     ;;
 --repair)
     remove_stale_locks
-    # The second pass replicates the tags that the first has renamed.
-    settle_all && settle_all || exit 1
+    # The second pass replicates the tags that the first has renamed, and the sides of a conflict.
+    settle_all || [[ -e diverged ]] || exit 1
+    settle_all || { explain_conflicts && exit 1; }
     is_all_settled || { say "$(explain $INTERRUPTED)" && exit 1; }
+    delete_merged_sides
     [[ -z $unreachable ]] || say "unreachable, and not compared:$unreachable"
     echo "The repositories of the reachable workers agree. Update your checkout with: windlass pull"
     ;;

@@ -284,11 +284,18 @@ repaired() {
     catch_up a b
     grep -q refs/heads/main b/diverged
     refused 'windlass worker repair' b "$(commit "$common" next):main"
-    repair a 2>said
+    if repair a 2>said; then fail 'a conflict was decided unasked'; fi
+    [ "$(tip a) $(tip b) $(tip c)" = "$rare $common $common" ]
+    git clone --quiet "$ROOT/b" owner
+    sed -n 's/^    git //p' said | while read -ra words; do
+        git -C owner "${words[@]}" </dev/null || { echo both >owner/conflict && git -C owner commit --quiet --all --no-edit; }
+    done
+    repair a
     base=$(pull b)
+    all_at "$(git -C owner rev-parse HEAD)"
     has c "$rare"
-    git -C work diff --quiet "$common" "$base"
-    git -C work diff "$(sed -n 's/.*: git diff //p' said)" | grep -qF "+$(git -C work show "$rare:conflict")"
+    [ "$(git -C c show main:conflict)" = both ]
+    [ -z "$(git -C c branch --list '*diverged*')" ]
     catch_up b
     [ ! -e b/diverged ]
     base=$(commit "$base" next)

@@ -30,7 +30,7 @@ pub(crate) enum WorkerCommand {
     },
     /// Merges the workers' repositories if they have diverged, and keeps every commit.
     ///
-    /// The workers deploy the merge; see `windlass help queue`.
+    /// The workers deploy the merge. After a conflict it deploys nothing, and says how to merge in your checkout; see `windlass help queue`.
     Repair,
     /// Connects Git to the bare repository of the first worker that answers.
     #[command(hide = true)]

@@ -25,7 +25,7 @@ pub(super) fn run(
             WorkerLink::open(session)?.serve_ui(session.output, port, show_token)?
         }
         WorkerCommand::Exec { command } => WorkerLink::open(session)?.windlass(&command)?,
-        WorkerCommand::Repair => WorkerLink::open(session)?.repair_replicas()?,
+        WorkerCommand::Repair => WorkerLink::open(session)?.repair_replicas(session.repo())?,
         WorkerCommand::Git { service } => WorkerLink::open(session)?.git(&service)?,
     };
     Ok(status.into())

@@ -33,9 +33,9 @@ if [ -n "$2" ]; then
 fi
 shift 2; unset TMPDIR
 setpriv --reuid=windlass --regid=windlass --init-groups /usr/local/bin/windlass "$@""#;
-/// `$1` is the bare repository, and `$2` the text of `replicate.sh`.
+/// `$1` is the bare repository, `$2` the text of `replicate.sh`, and `$3` the checkout's remote.
 const REPAIR: &str = r#"if cd "$1" 2>/dev/null && [ -n "$(git config windlass.peers)" ]; then
-    exec bash -c "$2" replicate --repair
+    exec bash -c "$2" replicate --repair "$3"
 fi
 echo 'The worker has no replicated repository, so there is nothing to repair.'"#;
 const SERVICE_STATE: &str =
@@ -160,8 +160,9 @@ impl WorkerLink {
     }
 
     /// Brings its own script, because workers cannot be upgraded while their repositories differ.
-    pub fn repair_replicas(&self) -> Result<u8> {
-        let mut ssh = self.ssh(REPAIR, &[BARE_REPOSITORY, REPLICATE], false)?;
+    pub fn repair_replicas(&self, checkout: &Path) -> Result<u8> {
+        let words = [BARE_REPOSITORY, REPLICATE, super::remote(checkout)];
+        let mut ssh = self.ssh(REPAIR, &words, false)?;
         ssh.stdin(Stdio::null());
         self.wait(ssh)
     }
