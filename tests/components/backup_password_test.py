@@ -24,5 +24,16 @@ class Password(WithMachine):
         self.assertIn("wrong password", machine.sh(OLD_OPENS).stderr)
         self.assertIn(machine.NAME, machine.ok("rm -r store/*/*; ./program fetch latest"))
 
+    def test_a_given_password_is_proven_before_anything_depends_on_it(self) -> None:
+        machine, add = self.machine, "echo new | ./program add-given-password"
+        self.assertIn("cannot be opened", machine.fails(f"./program copy; mv restic away; {add}"))
+        self.assertIn("standard input", machine.fails("mv away restic; ./program add-given-password </dev/null"))
+        machine.ok(f"{add}; {add}; {OLD_OPENS}")
+        self.assertEqual(machine.ok("printf new >etc/offsite.password; ./program drop-passwords"), "removed 1 password\n")
+
+    def test_a_store_without_a_record_does_not_take_a_closed_repository_for_a_missing_one(self) -> None:
+        self.machine.ok("./program copy; rm -r state/offsite; printf other >etc/offsite.password")
+        self.assertIn("wrong password", self.machine.fails("./program drop-passwords"))
+
     def test_before_the_first_copy_there_is_nothing_to_change(self) -> None:
         self.machine.ok(f"{ROLL}; ./program drop-passwords; test ! -e restic")

@@ -33,10 +33,10 @@ secrets:
   - name: backup_offsite
     make: password
     renew:
-      # Last, so that an unreachable repository holds up no other secret.
+      # Last, so that a slow repository holds up no other secret.
       order: 1
+      before: add-password
       after: drop-passwords
-      deletes: keys/backup_kit.md
       note: All other off-site passwords and YOUR RECOVERY KIT STOP WORKING. Write a new kit with `windlass backup kit FILE`.
   - offers.offsite_logins.secret
 
@@ -73,6 +73,10 @@ tasks:
     description: Bring the snapshots of a copy back into the store.
     args: { copy: { type: text, pattern: 'latest|[0-9a-f]+', default: latest } }
     run: windlass-backups fetch "$copy"
+  add-password:
+    description: Add the password on standard input to the repository, and prove that it opens the copies.
+    on_each: true
+    run: windlass-backups add-given-password
   drop-passwords:
     description: Remove all passwords of the repository except the current one. All copies stay readable with that.
     on_each: true

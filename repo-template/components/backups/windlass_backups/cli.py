@@ -80,6 +80,7 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "copy-git": lambda: despite_upgrades(offsite.copy_git),
     "fetch": offsite.fetch,
     "add-password": offsite_keys.add_password,
+    "add-given-password": offsite_keys.add_given_password,
     "drop-passwords": offsite_keys.drop_passwords,
     "restic": lambda *words: offsite.restic(list(words)),
 }

@@ -2,16 +2,20 @@
 
 import hashlib
 import json
+import math
 import os
 import re
 import subprocess
+import sys
 import tempfile
+import time
 from contextlib import ExitStack, suppress
 from datetime import datetime
 from pathlib import Path
+from typing import IO
 
 from windlass_lib import locks
-from windlass_lib.errors import Failure
+from windlass_lib.errors import Failure, printable
 from windlass_lib.process import run
 
 from . import datasets, git_repository
@@ -31,6 +35,9 @@ CACHE = Path("/var/cache/windlass-restic")
 RECORDS = STATE / "offsite"
 # Even a stalled restic reads and writes a little, as when it renews its lock.
 PROGRESS_BYTES = 1 << 20
+# restic retries a wrong address, login or bucket for a quarter of an hour. The first contact gives up sooner.
+FIRST_CONTACT_SECONDS = 30
+REMINDER_SECONDS = 45
 
 
 def _configure() -> None:
@@ -54,15 +61,38 @@ def _progress(pid: int) -> int:
     return sum(map(int, re.findall(r"[rw]char: (\d+)", Path(f"/proc/{pid}/io").read_text()))) // PROGRESS_BYTES
 
 
-def _restic(*words: str) -> bytes:
+def _without_login(text: str) -> str:
+    return re.sub(r"//[^/\s]*@", "//", text)
+
+
+def _last_retry(errors: IO[bytes]) -> str:
+    """The cause for which restic has last repeated a request. Reading must not move the offset at which it writes."""
+    end = os.pread(errors.fileno(), 2000, max(os.fstat(errors.fileno()).st_size - 2000, 0))
+    causes = re.findall(r"returned error, retrying after \S+ (.*)\n", end.decode(errors="replace"))
+    return _without_login(causes[-1]) if causes else ""
+
+
+def _restic(*words: str, retry_seconds: float = math.inf) -> bytes:
     # Deleting old copies moves few bytes, so this gets the longer of the store's two limits.
     watchdog = Watchdog(settings("store")["timeout"])
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         child = subprocess.Popen(["restic", *words], stdout=output, stderr=errors)
+        began = reminded = time.monotonic()
+        shown = ""
         try:
             while child.poll() is None:
                 with suppress(OSError):
                     watchdog.check(_progress(child.pid))
+                now, cause = time.monotonic(), _last_retry(errors)
+                if cause and now - began > retry_seconds:
+                    raise ProcessFailure(f"restic {words[0]} failed: {cause}", 1)
+                if cause and not shown:
+                    print(printable(f"restic is retrying: {cause}"), file=sys.stderr, flush=True)
+                    shown = cause
+                elif now - reminded > REMINDER_SECONDS:
+                    retry = f"; its last retry was for: {cause}" if cause else ""
+                    print(printable(f"waiting for restic {words[0]} at {_location()}{retry}"), file=sys.stderr, flush=True)
+                    reminded = now
                 with suppress(subprocess.TimeoutExpired):
                     child.wait(1)
         finally:
@@ -76,7 +106,7 @@ def _restic(*words: str) -> bytes:
 
 
 def _repository_id() -> str:
-    return str(json.loads(_restic("cat", "config", "--no-lock", "--quiet"))["id"])
+    return str(json.loads(_restic("cat", "config", "--no-lock", "--quiet", retry_seconds=FIRST_CONTACT_SECONDS))["id"])
 
 
 def _location() -> str:
@@ -116,7 +146,7 @@ def _create(unreadable: Failure) -> None:
         if Path(_location()).resolve().is_relative_to(folder):
             raise Failure(f"{folder} is not mounted, so the repository was not created")
     try:
-        _restic("init")
+        _restic("init", retry_seconds=FIRST_CONTACT_SECONDS)
     except ProcessFailure:
         raise unreadable from None
 
@@ -132,9 +162,9 @@ def _refuse_emptied() -> None:
     defined = {dataset.name for dataset in datasets.defined()} - {datasets.GIT}
     for _, newest in _copies()[-1:]:
         for path in newest["paths"]:
-            kind, name, time = Path(path).parts[-3:]
+            kind, name, stamp = Path(path).parts[-3:]
             if (series := Series(f"{kind}/{name}")).name in defined:
-                facts = json.loads(_restic("dump", "--no-lock", "--quiet", newest["id"], f"/{series.name}/{time}/snapshot.json"))
+                facts = json.loads(_restic("dump", "--no-lock", "--quiet", newest["id"], f"/{series.name}/{stamp}/snapshot.json"))
                 if facts["size"] > 2 * max((snapshot.facts["size"] for snapshot in series.snapshots()), default=0):
                     advice = "Run `windlass run backup-offsite fetch`, and restore it or accept the loss"
                     raise Failure(f"nothing was copied: this store has under half of the last copy's {series.name}. {advice}")
@@ -232,6 +262,7 @@ def around(times: list[float], until: float) -> list[int]:
 def fetch_before(loss: float, until: int | None) -> None:
     """Later copies are those of rebuilt machines."""
     _configure()
+    _repository_id()
     if not (copies := [(time, it["id"]) for time, it in _copies() if int(time) <= loss]):
         raise Failure("the off-site repository has no copy from before the loss")
     for index in around([time for time, _ in copies], until or loss + 1):
@@ -241,6 +272,7 @@ def fetch_before(loss: float, until: int | None) -> None:
 def fetch(snapshot: str) -> None:
     """Adds what the store lacks, and changes no snapshot that it has."""
     _configure()
+    _repository_id()
     with lock("fetch"), workspace(store.root() / ".fetched") as folder:
         _restic("restore", TAG, f"--target={folder}", snapshot)
         _remember()
