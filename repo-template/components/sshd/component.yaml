@@ -18,7 +18,7 @@ var_types:
     list: { type: text, pattern: '[A-Za-z0-9_./%@+~*-]+', example: /etc/ssh/keys/%u }
   port: { description: "Leave it unset: sshd's port is `ssh.listen` in the node's file. A port here wins.", type: port }
   revoked_keys:
-    description: "Fingerprints of keys that a roll deletes from every account's unmanaged key files, also on new machines. `windlass revoke` adds them."
+    description: "Fingerprints of keys that a roll deletes from every account's unmanaged key files, also on new machines. `windlass revoke` adds them, and sshd refuses those for as long as they are here."
     list: { type: text, pattern: 'SHA256:[A-Za-z0-9+/]{43}', example: 'SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU' }
 
 offers:
@@ -40,6 +40,12 @@ files:
     when: vars.revoked_keys
     content: |
       {{ vars.revoked_keys | join(sep=" ") }}
+  - path: /etc/windlass/revocations
+    when: revocations
+    content: |
+      {% for key in revocations -%}
+      {{ key.time }} {{ key.fingerprint }} {% if key.fingerprint in vars.revoked_keys %}blocked{% else %}admitted{% endif %}
+      {% endfor -%}
 
 checks:
   # On the worker only our own files are known. They are asked with a host key made for the occasion.
@@ -69,6 +75,9 @@ apply:
   - when: /etc/ssh/sshd_config.d/**
     label: reload ssh
     run: sh reload.sh start
+  - when: /etc/windlass/revocations
+    label: update sshd's list of revoked keys
+    run: if [ -e /etc/windlass/revocations ]; then sh block-keys.sh {{ node.ssh.user }} </etc/windlass/revocations; fi
   - each: key in vars.revoked_keys
     when: /etc/windlass/revoked-keys
     label: delete the SSH key {{ key }}

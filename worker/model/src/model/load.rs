@@ -54,6 +54,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
         placement::resolve_roles(model, &mut findings);
         compose::load(snapshot, model, &mut findings);
         findings.extend(crosscheck::taken(model));
+        findings.extend(super::revocations::check(snapshot, model));
         let complete = !findings.has_errors();
         findings.extend(crosscheck::run(model, snapshot, complete));
     }

@@ -49,6 +49,7 @@ mod references;
 pub mod regressions;
 mod renamed;
 pub mod retired;
+pub mod revocations;
 pub mod scalars;
 pub mod selector;
 mod site_certificates;
@@ -69,6 +70,7 @@ pub use cluster::{
 pub use compose::changes::{engine_changes, server_passwords, stack_changes};
 pub use compose::dockerignore::DockerIgnore;
 pub use compose::follow_rule;
+pub use compose::secret_uses::uses_beyond_logins;
 pub use compose::syntax as compose_syntax;
 pub use compose::{is_confidential_line, is_system_path};
 pub use crosscheck::caa_exclusions;

@@ -75,13 +75,13 @@ struct SecretMap<K> {
 pub struct SecretRenewal {
     /// Leaves the renewal to the owner; `note` says how to do it.
     pub manual: bool,
-    /// What the owner must know or do. It is shown in the plan and at the end.
+    /// What the owner must know or do. It is shown in the plan, and after the renewal has succeeded.
     pub note: String,
     /// Lower numbers are renewed first.
     pub order: i8,
     /// Renews it in two rolls, for a service that also trusts the previous secret.
     pub twice: bool,
-    /// A task of the component that runs before the commit. If it fails, the secret stays.
+    /// A task of the component that runs before the commit. Without `each`, it gets the new value on standard input. If it fails, the secret stays.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub before: Option<At<String>>,
     /// A task of the component that runs after the roll. It must be safe to repeat, also without a new secret.

@@ -16,7 +16,7 @@ use super::cache::Engines;
 use super::inputs::Inputs;
 use super::node_values::{cluster, node_value, nodes};
 use super::route_values::RouteValues;
-use super::shared_context::{certificates, definitions};
+use super::shared_context::{certificates, definitions, revocations};
 use super::values::{Named, object, text};
 use super::vars::vars;
 use super::zone_values::ZoneValues;
@@ -68,6 +68,7 @@ pub(super) struct SharedContext<'a> {
     cluster: Arc<Named>,
     definitions: Arc<Named>,
     challenges: Arc<Named>,
+    revocations: Arc<Named>,
     certificates: Arc<Named>,
     /// `certificates` without their PEM, for commands.
     public_certificates: Arc<Named>,
@@ -97,6 +98,7 @@ impl<'a> SharedContext<'a> {
             cluster: cluster(&inputs),
             definitions: definitions(model),
             challenges: challenges(model),
+            revocations: revocations(inputs.snapshot),
             certificates: certificates(&inputs, true),
             public_certificates: certificates(&inputs, false),
             routes,
@@ -145,6 +147,7 @@ impl<'a> SharedContext<'a> {
             ("zones", self.zones.on(name)),
             ("certificates", Arc::clone(&self.certificates)),
             ("challenges", Arc::clone(&self.challenges)),
+            ("revocations", Arc::clone(&self.revocations)),
             ("definitions", Arc::clone(&self.definitions)),
         ]);
         scope.extend(

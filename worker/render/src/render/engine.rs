@@ -20,7 +20,7 @@ use crate::component::Folder;
 pub(super) const MAX_OUTPUT: usize = 16 * 1024 * 1024;
 
 /// The names that every template sees.
-const NAMES: [&str; 17] = [
+const NAMES: [&str; 18] = [
     "certificates",
     "challenges",
     "cluster",
@@ -33,6 +33,7 @@ const NAMES: [&str; 17] = [
     "node",
     "nodes",
     "offers",
+    "revocations",
     "routes",
     "secrets",
     "sites",

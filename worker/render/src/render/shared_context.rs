@@ -7,12 +7,27 @@ use tera::Value;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
+use windlass_model::model::revocations::{self, RevokedKey};
 use windlass_model::model::{Defined, DefinedExt as _, Model, Site};
 use windlass_model::secrets::STAND_IN_SECRET;
+use windlass_model::snapshot::Snapshot;
 
 use super::inputs::Inputs;
 use super::values::{Files, Named, as_written, named, object, text, texts};
 use crate::component::Folder;
+
+/// The SSH keys in the record of revocations.
+pub(super) fn revocations(snapshot: &Snapshot) -> Arc<Named> {
+    let keys = revocations::all(snapshot).into_iter();
+    let values = keys.filter(RevokedKey::is_ssh).map(|key| {
+        let time = Value::from(key.time.as_second());
+        Value::from(object([("time", time), ("fingerprint", text(key.id))]))
+    });
+    let files = snapshot
+        .file(revocations::FILE)
+        .map(|_| revocations::FILE.into());
+    Named::new(Value::from(Vec::from_iter(values)), Vec::from_iter(files))
+}
 
 pub(super) fn definitions(model: &Model) -> Arc<Named> {
     let kinds = model.definitions.iter().map(|(kind, values)| {

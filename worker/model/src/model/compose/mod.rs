@@ -54,6 +54,7 @@ mod process;
 mod reader;
 mod replacement;
 mod schedule;
+pub(super) mod secret_uses;
 mod servers;
 mod shared_storage;
 mod sites;
