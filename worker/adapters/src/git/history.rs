@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use git2::{Commit, Oid, Repository, Sort};
-use windlass_engine::releases::{BranchHistory, area_of, stack_of};
+use windlass_engine::releases::{BranchHistory, RENEWAL_TRAILER, area_of, stack_of};
 use windlass_model::snapshot::Snapshot;
 
 use super::mirror::{BranchMove, Mirror};
@@ -42,6 +42,16 @@ impl<'a> MirrorHistory<'a> {
         let repository = self.mirror.open().ok()?;
         let commit = repository.find_commit(Oid::from_str(commit).ok()?).ok()?;
         self.areas(&repository, &commit)
+    }
+
+    pub fn parent(&self, commit: &str) -> Option<String> {
+        self.read(commit, |it| Some(it.parent_id(0).ok()?.to_string()))
+    }
+
+    fn read<T>(&self, commit: &str, read: impl FnOnce(&Commit<'_>) -> Option<T>) -> Option<T> {
+        let repository = self.mirror.open().ok()?;
+        let commit = repository.find_commit(Oid::from_str(commit).ok()?).ok()?;
+        read(&commit)
     }
 
     fn areas(&self, repository: &Repository, commit: &Commit<'_>) -> Option<BTreeSet<String>> {
@@ -100,5 +110,12 @@ impl BranchHistory for MirrorHistory<'_> {
 
     fn is_trusted(&self, commit: &str) -> bool {
         self.mirror.verify(commit).is_ok()
+    }
+
+    fn is_renewal(&self, commit: &str) -> bool {
+        let message =
+            |it: &Commit<'_>| Some(String::from_utf8_lossy(it.message_bytes()).into_owned());
+        let message = self.read(commit, message).unwrap_or_default();
+        message.contains(&format!("\n{RENEWAL_TRAILER}: "))
     }
 }

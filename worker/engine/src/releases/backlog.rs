@@ -2,11 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use windlass_model::encrypted_secrets::FOLDER as SECRETS;
+
 use super::files::{RolledFiles, application_of, is_definition, stack_of};
 use super::state::AppChange;
 
 /// Of one change. The nodes send their record with every health check.
 const MOST_COMMITS: usize = 50;
+
+/// Marks the commits of `windlass revoke` that give a secret a new value, or its old one back.
+pub const RENEWAL_TRAILER: &str = "Renewal";
 
 /// The cluster's repository.
 pub trait BranchHistory {
@@ -19,6 +24,10 @@ pub trait BranchHistory {
     fn stacks(&self, commit: &str) -> BTreeSet<String>;
     /// Whether it has the signature that the cluster may require.
     fn is_trusted(&self, commit: &str) -> bool;
+    /// Whether it has the `RENEWAL_TRAILER`.
+    fn is_renewal(&self, _commit: &str) -> bool {
+        false
+    }
 }
 
 pub struct ReleaseBacklog<'a> {
@@ -45,7 +54,7 @@ impl<'a> ReleaseBacklog<'a> {
         let removed = fresh.iter().filter_map(|area| stack_of(area));
         stacks.extend(removed.map(str::to_owned));
         let (kept, touched): (Vec<_>, Vec<_>) = left_out.iter().partition(|change| {
-            let since = history.changed(&change.head, head);
+            let since = changed_since(change, history, head);
             since.is_some_and(|areas| !may_correct(change, &areas, &stacks))
         });
         fresh.retain(|area| !kept.iter().any(|change| change.areas.contains(area)));
@@ -180,6 +189,28 @@ fn differing(
     Some(areas)
 }
 
+/// Leaves out the secrets that were only renewed, so that the running version gets them, and no
+/// failed release holds them up.
+fn changed_since(
+    change: &AppChange,
+    history: &dyn BranchHistory,
+    head: &str,
+) -> Option<BTreeSet<String>> {
+    let mut areas = history.changed(&change.head, head)?;
+    if areas.iter().any(|area| area.starts_with(SECRETS)) {
+        let commits = history.commits(&change.head, head);
+        areas.retain(|area| {
+            let mut own = commits
+                .iter()
+                .filter(|(_, it)| it.contains(area))
+                .peekable();
+            let is_renewed = own.peek().is_some() && own.all(|(id, _)| history.is_renewal(id));
+            change.areas.contains(area) || !(area.starts_with(SECRETS) && is_renewed)
+        });
+    }
+    Some(areas)
+}
+
 /// Whether these areas include one of the change's own, one of its applications', or a registry.
 fn may_correct(change: &AppChange, areas: &BTreeSet<String>, stacks: &BTreeSet<String>) -> bool {
     areas.iter().any(|area| {
@@ -216,6 +247,29 @@ mod tests {
 
         fn is_trusted(&self, _: &str) -> bool {
             true
+        }
+
+        fn is_renewal(&self, _: &str) -> bool {
+            self.0.ends_with("_db.age")
+        }
+    }
+
+    #[test]
+    fn a_renewed_password_rolls_without_the_failed_release_unless_it_is_part_of_it() {
+        let live = RolledFiles::whole("old");
+        for (failed, area, is_kept) in [
+            ("stacks/shop/", "secrets/shop_db.age", true),
+            ("stacks/shop/", "secrets/shop_token.age", false),
+            ("secrets/shop_db.age", "secrets/shop_db.age", false),
+        ] {
+            let left_out = [AppChange {
+                areas: [failed.to_owned()].into(),
+                head: "old".to_owned(),
+                ..AppChange::default()
+            }];
+            let backlog = ReleaseBacklog::of(&live, &left_out, &OneCommit(area), "new").unwrap();
+            assert_eq!(backlog.kept.len(), usize::from(is_kept), "{failed} {area}");
+            assert_eq!(Vec::from_iter(&backlog.fresh), [area]);
         }
     }
 

@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use windlass_model::model::revocations;
+use windlass_model::pin::CLUSTER;
 use windlass_model::release::ReleaseMeta;
 use windlass_model::snapshot::Snapshot;
 use windlass_model::stored::{Extensible as _, Extension};
@@ -62,6 +64,10 @@ impl RolledFiles {
 }
 
 pub fn area_of(path: &str) -> &str {
+    // With an earlier cluster.yaml, the record would look like a readmission of its keys.
+    if path == revocations::FILE {
+        return CLUSTER;
+    }
     let inside = ["stacks/", "components/"]
         .into_iter()
         .find_map(|folder| Some(path.strip_prefix(folder)?.split_once('/')?.1));
@@ -69,7 +75,7 @@ pub fn area_of(path: &str) -> &str {
 }
 
 fn is_within(path: &str, area: &str) -> bool {
-    path == area || area.ends_with('/') && path.starts_with(area)
+    path == area || area_of(path) == area || area.ends_with('/') && path.starts_with(area)
 }
 
 pub fn stack_of(path: &str) -> Option<&str> {
@@ -109,6 +115,17 @@ mod tests {
         ] {
             assert_eq!(application_of(path, &stacks), stack, "{path}");
         }
+    }
+
+    #[test]
+    fn the_record_of_revocations_is_left_out_with_the_cluster_s_file() {
+        let files = RolledFiles {
+            commit: "new".to_owned(),
+            earlier: [(CLUSTER.to_owned(), "old".to_owned())].into(),
+        };
+        let new = Snapshot::of_texts("new", [(revocations::FILE, "2")]);
+        let composed = files.compose(new, |commit| Ok::<_, ()>(Snapshot::of_texts(commit, [])));
+        assert_eq!(composed, Ok(Snapshot::of_texts("new", [])));
     }
 
     #[test]

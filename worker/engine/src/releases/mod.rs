@@ -10,7 +10,7 @@ mod simulation;
 mod state;
 mod trust;
 
-pub use backlog::{BranchHistory, ReleaseBacklog};
+pub use backlog::{BranchHistory, RENEWAL_TRAILER, ReleaseBacklog};
 pub use choice::{BranchHead, RollCause, RollChoice, RollPurpose, choices};
 pub use files::{EarlierFiles, RolledFiles, area_of, stack_of};
 pub use record::{NodeReleases, PlannedTurns, ReleaseRecord, TrialVerdict};

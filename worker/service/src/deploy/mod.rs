@@ -12,6 +12,7 @@ pub mod moved_nodes;
 pub mod newer_commit;
 mod planning;
 pub mod quarantine;
+mod readmission;
 pub mod reconciler;
 pub(crate) mod releases;
 pub mod renamed_cluster;

@@ -23,13 +23,15 @@ use windlass_model::stored::Extensible as _;
 
 use super::active_roll::SharedRolls;
 use super::fleet::Fleet;
-use super::releases::ReleaseTracker;
+use super::releases::{DecryptedHistory, ReleaseTracker};
 use super::report::Reports;
 use super::restore_certificates::take_certificates;
 use super::results::{PlanResult, PlannedRoll, ReportDraft};
 use super::review_gate::{PlanContext, ReviewGate};
 use super::roller::Roller;
-use super::{acceptance, hold, moved_nodes, quarantine, renamed_cluster, rewound, zone_serials};
+use super::{
+    acceptance, hold, moved_nodes, quarantine, readmission, renamed_cluster, rewound, zone_serials,
+};
 use crate::acme::OrderJournal;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::{EventError, of_git};
@@ -96,8 +98,11 @@ impl<F: Fleet> Planning<'_, F> {
         cause: RollCause,
     ) -> Result<Vec<RollChoice>, EventError> {
         let (source, head) = (&self.pipeline.source, head.to_owned());
-        let choices =
-            source.with_history(move |it| releases::choices(&state, &running, it, &head, cause));
+        let identities = self.pipeline.materials.age_identities.clone();
+        let choices = source.with_history(move |history| {
+            let history = DecryptedHistory::new(history, &identities);
+            releases::choices(&state, &running, &history, &head, cause)
+        });
         Ok(choices.await?)
     }
 
@@ -311,7 +316,7 @@ impl<F: Fleet> Planning<'_, F> {
         Ok(plan)
     }
 
-    /// Adds findings against the plan: a rewound branch, missing reviews, holds.
+    /// Adds findings against the plan: a rewound branch, an undone revocation, missing reviews, holds.
     async fn add_objections(
         &self,
         plan: &mut Plan,
@@ -322,6 +327,9 @@ impl<F: Fleet> Planning<'_, F> {
         let head = BranchHead::of(plan);
         let (source, of) = (&self.pipeline.source, (self.cluster, head.as_str()));
         let is_shared = self.sharing.is_shared();
+        let bases = rewound::bases(record.rolled.clone(), observed, is_shared);
+        plan.findings
+            .extend(readmission::examine(source, &head, bases).await?);
         let rewound = rewound::examine(source, of, record, observed, is_shared).await?;
         plan.findings.extend(rewound);
         if let Some(review) = &self.review_gate {

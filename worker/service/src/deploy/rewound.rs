@@ -43,7 +43,11 @@ pub(super) async fn examine(
 
 /// The commits that must be contained. Where other workers roll too, this worker's database may be
 /// behind, and after a loss it is empty: then the nodes' commits count.
-fn bases(rolled: Option<String>, observed: &Observed, is_shared: bool) -> BTreeSet<String> {
+pub(super) fn bases(
+    rolled: Option<String>,
+    observed: &Observed,
+    is_shared: bool,
+) -> BTreeSet<String> {
     let held = observed.states().filter_map(|state| state.current.as_ref());
     let held = held.map(|current| current.commit.clone());
     let of_nodes: BTreeSet<String> = held.filter(|commit| is_full_commit(commit)).collect();
