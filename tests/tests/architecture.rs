@@ -73,6 +73,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("tls_client", &[]),
     ("secrets", &[]),
     ("registry", &["tls_client"]),
+    ("s3", &["tls_client"]),
     ("store", &["ports"]),
     ("git", &["ports"]),
     ("check", &["ports"]),

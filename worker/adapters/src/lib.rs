@@ -17,6 +17,7 @@ pub mod ports;
 pub mod probe;
 pub mod queue;
 pub mod registry;
+pub mod s3;
 pub mod secrets;
 pub mod store;
 pub mod tls_client;

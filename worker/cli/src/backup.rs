@@ -12,7 +12,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::secrets::SecretText;
 use windlass_operations::backup::commands::{self, RestoreRequest};
 use windlass_operations::backup::enable::{self, BackupSetup};
-use windlass_operations::backup::kit;
+use windlass_operations::backup::{kit, kit_check};
 
 use super::session::Session;
 use super::{BuiltInFiles, Exit};
@@ -38,13 +38,22 @@ pub(crate) enum BackupCommand {
         /// Write the files without committing them.
         #[arg(long)]
         no_commit: bool,
+        /// Do not try an S3 repository's address, login and bucket first.
+        #[arg(long)]
+        no_check: bool,
     },
     /// Writes the recovery kit: the off-site copy's address, password and login, to keep elsewhere.
     ///
     /// With it and your age key, `windlass rebuild` needs nothing else; see `windlass help disaster-recovery`.
     Kit {
-        /// A new file outside the repository.
+        /// A new file outside the repository; with --check, the kit that you keep.
         file: PathBuf,
+        /// Test the kit instead: open the copy, decrypt its secrets with your age key, and show how old its data is.
+        #[arg(long)]
+        check: bool,
+        /// Where this computer reaches the copy, if not at the kit's address.
+        #[arg(long, value_name = "REPOSITORY", requires = "check")]
+        offsite: Option<String>,
     },
     /// Backs up all data now, and updates the off-site copy.
     ///
@@ -90,6 +99,7 @@ pub(super) fn run(
             offsite,
             credentials,
             no_commit,
+            no_check,
         } => {
             let credentials = credentials.as_deref().map(read_secret).transpose();
             // Without the argument, which may be the secret itself by mistake.
@@ -99,11 +109,18 @@ pub(super) fn run(
                 offsite,
                 credentials,
                 no_commit,
+                no_check,
             };
             enable::run(session, files, &setup)?;
             Ok(Exit::Done.into())
         }
-        BackupCommand::Kit { file } => kit::run(session, &file).map(|()| Exit::Done.into()),
+        BackupCommand::Kit {
+            file, check: false, ..
+        } => kit::run(session, &file).map(|()| Exit::Done.into()),
+        BackupCommand::Kit { file, offsite, .. } => {
+            let kit = read_secret(&file).context("cannot read the kit")?;
+            kit_check::run(session, &kit, offsite.as_deref()).map(Into::into)
+        }
         BackupCommand::Now => commands::now(session),
         BackupCommand::List { pattern } => commands::list(session, pattern.as_deref()),
         BackupCommand::Verify => commands::verify(session),

@@ -28,6 +28,9 @@ fn need(command: &ProgramCommand) -> Option<PullNeed> {
     let commits = match command {
         App(AppCommand::Everyday(command)) => return command.pull_need(),
         App(AppCommand::Release(args)) if args.push => return Some(PullNeed::Required),
+        // Nothing may stand in the way of a lock-out.
+        Revoke(_) => return Some(PullNeed::Optional),
+        Backup(BackupCommand::Kit { check: true, .. }) => return Some(PullNeed::Optional),
         Failover(_) => return Some(PullNeed::Required),
         App(AppCommand::Release(args)) => !args.no_commit,
         App(AppCommand::Add(args)) => !args.no_commit,
@@ -38,8 +41,7 @@ fn need(command: &ProgramCommand) -> Option<PullNeed> {
         Notify(NotifyAction::Add { .. } | NotifyAction::Remove { .. })
         | Backup(BackupCommand::Kit { .. })
         | Node(NodeCommand::Replace(_))
-        | Rebuild(_)
-        | Revoke(_) => true,
+        | Rebuild(_) => true,
         _ => false,
     };
     commits.then_some(PullNeed::UnlessOffline)

@@ -25,6 +25,13 @@ pub fn example_nodes(
     targets.iter().filter_map(example).collect_map()
 }
 
+/// RFC 2606 reserves these names in the same way.
+pub(crate) fn is_example_host(host: &str) -> bool {
+    let domains = ["example", "example.com", "example.net", "example.org"];
+    let name = format!(".{}", host.trim_end_matches('.'));
+    is_example(host) || domains.iter().any(|it| name.ends_with(&format!(".{it}")))
+}
+
 fn is_example(host: &str) -> bool {
     let address = host.parse().map(|address: IpAddr| address.to_canonical());
     match address {

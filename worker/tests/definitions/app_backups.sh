@@ -56,8 +56,10 @@ backup_kit_opens_the_copy_and_is_asked_for_until_written() {
     for change in 'set offsite_login' 'renew backup_offsite'; do
         kit "$change.env"
         windlass secret "${change% *}" "${change#* }" <<<KEY=hunter3
-        [ ! -e cluster/keys/backup_kit.md ]
+        said 'kit is outdated now'
         commit cluster
+        enable_backups
+        said 'windlass backup kit'
     done
 }
 

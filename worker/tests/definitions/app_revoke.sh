@@ -54,12 +54,67 @@ revoke_plan() {
     refused 'there is no secret "typo"' revoke mia --keep typo
 }
 
+revoke_leaves_a_password_with_another_use() {
+    a_team
+    sed -i 's/^\( *\)DATABASE_URL:.*/&\n\1DATA_KEY: ${wiki_db}/' cluster/stacks/wiki/compose.yaml
+    save
+    unfinished mia
+    said 'wiki_db It may encrypt data, because `DATA_KEY` of the stack `wiki` uses it too'
+    never_said 'Renew wiki_db'
+    said 'Renew shop_db.'
+}
+
+revoke_asks_for_each_person_s_age_key() {
+    a_team
+    age-keygen -o bo.key
+    sed -i "s/^  recipients:/&\n    - $(age-keygen -y bo.key) # the spare laptop/" cluster/cluster.yaml
+    save
+    refused "no age key has the name of bo, and these belong to nobody: $(age-keygen -y bo.key)" revoke mia bo --yes
+    sed -i "s/the spare laptop/Bo's laptop/" cluster/cluster.yaml
+    save
+    unfinished mia bo
+    said "REMOVE age Bo's laptop"
+}
+
+revoke_never_readmits_an_age_key() {
+    local old
+    a_team
+    old=$(age-keygen -y ~/key)
+    age-keygen -o new.key
+    : >last
+    if windlass --age-identity new.key --age-identity ~/key revoke "$old" --yes; then false; fi
+    said "ADD age $(age-keygen -y new.key)"
+    said 'REPLACE THE COPY OF YOUR AGE KEY'
+    refused 'the age key of this computer, was revoked' revoke mia --yes
+    sed -i "s/^  recipients:/&\n    - $old/" cluster/cluster.yaml
+    if windlass check; then false; fi
+    said WL168
+    # After a revert, only the history knows.
+    git -C cluster checkout -q . && git -C cluster revert --no-edit HEAD
+    refused 'was revoked' revoke mia --yes
+}
+
+revoke_locks_out_although_nothing_can_be_committed() {
+    local before
+    a_team
+    echo 'hosts: [' >cluster/sites/www.yaml
+    before=$(state)
+    unfinished mia --yes
+    said 'So the command takes only these steps: 1. Make sshd refuse the keys'
+    said 'nothing was committed or renewed: commit your changes first'
+    [ "$(state)" = "$before" ]
+    git -C cluster checkout -q .
+}
+
 revoke_repeated() {
     a_team
     unfinished mia bo@old --yes
     said 'NOT complete'
     # Nothing is renewed before the keys are out.
     [ "$(git -C cluster log -1 --format=%s)" = 'Revoke keys' ]
+    said 'shop_db NO The commit that removes the keys is not live'
+    never_said 'backup-offsite: All other'
+    has keys/revoked.md "$(age-keygen -y mia.key) mia" "$(ssh-keygen -lf old | cut -d ' ' -f 2)"
     has cluster.yaml bo@new "$(ssh-keygen -lf old | cut -d ' ' -f 2)" "$(ssh-keygen -lf mia | cut -d ' ' -f 2)"
     if grep -E 'mia|bo@old' cluster/cluster.yaml cluster/nodes/*; then false; fi
     if age -d -i mia.key cluster/secrets/mail_token.age; then false; fi

@@ -77,7 +77,7 @@ pub(super) fn renew(session: &Session<'_>, name: &str) -> anyhow::Result<Exit> {
     let output = session.output;
     output.text(&output.layout().message(&message));
     checkout.warn_of_databases(name);
-    kit::forget_after(session, name)?;
+    kit::warn_if_outdated(session, name)?;
     Ok(Exit::Done)
 }
 

@@ -11,6 +11,7 @@ use std::io::{IsTerminal as _, Read as _};
 
 use anyhow::{Context as _, bail};
 use windlass_model::encrypted_secrets::{self, EncryptedSecret};
+use windlass_operations::backup::kit_record;
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::{Level, Message};
 
@@ -89,6 +90,13 @@ fn rotate(session: &Session<'_>, names: &[String]) -> anyhow::Result<Exit> {
         decrypted.push((encrypted.name, secrets.read(encrypted)?));
     }
     secrets.write(&decrypted)?;
+    let mut written = encrypted_secrets::FOLDER.to_owned();
+    if let Some(record) =
+        kit_record::after_reencryption(&secrets.snapshot, &*session.snapshot(None)?)
+    {
+        std::fs::write(session.repo().join(kit_record::FILE), record)?;
+        written += &format!(" and {}", kit_record::FILE);
+    }
     let (count, recipients) = (decrypted.len(), secrets.recipients.len());
     let verb = if count == 1 { "is" } else { "are" };
     let headline = format!(
@@ -99,7 +107,7 @@ fn rotate(session: &Session<'_>, names: &[String]) -> anyhow::Result<Exit> {
     let message = Message::new(Level::Fine, headline);
     let message = match count {
         0 => message,
-        _ => message.about(format!("Commit {}.", encrypted_secrets::FOLDER)),
+        _ => message.about(format!("Commit {written}.")),
     };
     let output = session.output;
     output.text(&output.layout().message(&message));

@@ -88,7 +88,7 @@ impl<'a> CheckoutSecrets<'a> {
         let output = self.session.output;
         output.text(&output.layout().message(&message));
         self.warn_of_databases(name);
-        kit::forget_after(self.session, name)
+        kit::warn_if_outdated(self.session, name)
     }
 
     /// After a secret was written. No database can have one that did not exist before.

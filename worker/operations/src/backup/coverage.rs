@@ -7,6 +7,7 @@ use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::Text;
 
 use super::kit;
+use super::kit_record::KitState;
 use super::layout::{BackupLayout, OwnedData};
 use super::offsite::is_path;
 
@@ -14,6 +15,9 @@ use super::offsite::is_path;
 const MOST_NAMED: usize = 3;
 pub(super) const NOTHING_OFFSITE: &str = "Nothing is kept off-site, so the backups would be lost with the nodes: see `windlass help disaster-recovery`.";
 const NO_KIT: &str = "The off-site password would be lost with this repository: run `windlass backup kit FILE`, and keep that file elsewhere.";
+const UNKNOWN_KIT: &str = "It is not known whether your recovery kit still fits: run `windlass backup kit --check FILE`, or write a new one.";
+const UNTESTED_KIT: &str = "Your recovery kit has not been tested: run `windlass backup kit --check FILE` with the files that you keep.";
+const OTHER_AGE_KEY: &str = "The age key that you tested with your recovery kit no longer decrypts the secrets: keep a copy of the current key, and run `windlass backup kit --check FILE`.";
 
 /// The worst first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,14 +52,24 @@ fn worst_gap(layout: &BackupLayout) -> Option<BackupGap> {
 
 /// One line about what would be lost first; `None` if nothing, or if the definitions have errors.
 pub fn line(snapshot: &Snapshot) -> Option<Text> {
-    let layout = BackupLayout::of(&*model::load(snapshot).model?, snapshot);
+    let model = model::load(snapshot).model?;
+    let layout = BackupLayout::of(&model, snapshot);
     if worst_gap(&layout).is_some_and(|worst| worst < BackupGap::CopiedToPath) {
         return gap_line(&layout);
     }
-    match &layout.offsite {
-        None => (!layout.data.is_empty()).then(|| Text::from(NOTHING_OFFSITE)),
-        Some(_) if snapshot.file(kit::RECORD).is_none() => Some(Text::from(NO_KIT)),
-        Some(_) => gap_line(&layout),
+    let Some(sources) = kit::sources(snapshot, &model, &layout) else {
+        return (!layout.data.is_empty()).then(|| Text::from(NOTHING_OFFSITE));
+    };
+    match sources.state() {
+        KitState::Missing => Some(Text::from(NO_KIT)),
+        KitState::Outdated(part) => Some(Text::from(format!(
+            "The off-site {part} has changed, so your recovery kit no longer fits: run `windlass backup kit FILE`, and keep that file elsewhere."
+        ))),
+        KitState::Unknown => Some(Text::from(UNKNOWN_KIT)),
+        KitState::OtherAgeKey => Some(Text::from(OTHER_AGE_KEY)),
+        // The owner's computer seldom has the store's disk.
+        KitState::Untested if !is_path(sources.address) => Some(Text::from(UNTESTED_KIT)),
+        KitState::Untested | KitState::Tested => gap_line(&layout),
     }
 }
 

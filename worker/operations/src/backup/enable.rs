@@ -1,15 +1,15 @@
 //! `windlass backup enable`. It only adds, so it can be repeated, and never takes a store away.
 
 use anyhow::{Context as _, Result, ensure};
-use windlass_model::encrypted_secrets::path_of;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
+use super::kit_record::KitState;
 use super::layout::{BACKUPS, BackupLayout, OFFSITE, STORE};
-use super::{coverage, kit, offsite};
+use super::{coverage, kit, offsite, offsite_trial};
 use crate::BuiltInFiles;
 use crate::app::placement::add_components;
 use crate::checkout::Checkout;
@@ -24,6 +24,8 @@ pub struct BackupSetup {
     /// restic's environment, as lines of `NAME=VALUE`.
     pub credentials: Option<SecretText>,
     pub no_commit: bool,
+    /// Whether an S3 repository is taken untried.
+    pub no_check: bool,
 }
 
 pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Result<()> {
@@ -55,12 +57,18 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Resu
         "the store's own `vars` name another repository: change it there"
     );
     notes.extend(remarks(&before, &after));
+    if !args.no_check && (args.offsite.is_some() || args.credentials.is_some()) {
+        let login = args.credentials.as_ref();
+        notes.extend(offsite_trial::run(session, &change, &after, login)?);
+    }
     notes.extend(coverage::gap_line(&after));
     notes.push(match after.offsite {
         Some(_) => kit::what_to_keep(session, &change, &after)?,
         None => Text::from(coverage::NOTHING_OFFSITE),
     });
-    let needs_kit = after.offsite.is_some() && !change.has(kit::RECORD);
+    let sources = kit::sources(change.snapshot(), &*change.model()?, &after);
+    let needs_kit =
+        sources.is_some_and(|it| matches!(it.state(), KitState::Missing | KitState::Outdated(_)));
     if !args.no_commit {
         change.refuse_uncommitted()?;
         change.refuse_uncommitted_in(&["components/backups", "components/backup-store"])?;
@@ -121,11 +129,6 @@ fn set_offsite(
         let has_repository = args.offsite.is_some() || before.offsite.is_some();
         ensure!(has_repository, "--credentials needs --offsite");
         offsite::set_credentials(session, change, credentials)?;
-    }
-    let login = offsite::credentials_secret(change)?.map(|name| path_of(&name));
-    let has_new_login = login.is_some_and(|path| change.paths().contains(&path.as_str()));
-    if has_new_login || (args.offsite.is_some() && args.offsite != before.offsite) {
-        change.delete(kit::RECORD);
     }
     Ok(())
 }

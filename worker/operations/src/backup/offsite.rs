@@ -65,6 +65,16 @@ pub(super) fn credentials_in(cluster: &str) -> Option<String> {
     name.filter(|it| !it.is_empty()).map(str::to_owned)
 }
 
+fn decrypted(session: &Checkout, change: &RepoChange, name: &str) -> Option<SecretText> {
+    let armored = change.snapshot().file(&path_of(name))?;
+    age::open(armored, session.age_identities()).ok()
+}
+
+/// `None` if there are none, or this computer cannot read them.
+pub(super) fn stored_credentials(session: &Checkout, change: &RepoChange) -> Option<SecretText> {
+    decrypted(session, change, &credentials_secret(change).ok()??)
+}
+
 pub(super) fn set_credentials(
     session: &Checkout,
     change: &mut RepoChange,
@@ -75,9 +85,7 @@ pub(super) fn set_credentials(
     let name = credentials_secret(change)?;
     let name = name.as_deref().unwrap_or("offsite_login");
     // Each encryption yields other bytes, which would make a commit of every repetition.
-    let stored = change.snapshot().file(&path_of(name));
-    let stored = stored.and_then(|armored| age::open(armored, session.age_identities()).ok());
-    if stored.is_none_or(|old| old.reveal() != credentials.reveal()) {
+    if decrypted(session, change, name).is_none_or(|old| old.reveal() != credentials.reveal()) {
         let model = change.model()?;
         change.put_secret(&model, name, &credentials)?;
     }

@@ -19,7 +19,7 @@ const MOST_PUSHES: usize = 5;
 /// How much a command depends on the remote's newest commits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum PullNeed {
-    /// The command only reads, so every obstacle is a warning.
+    /// The command only reads, or is urgent, so every obstacle is a warning.
     Optional,
     /// An unreachable remote is a warning, because the commit can be replayed later.
     UnlessOffline,

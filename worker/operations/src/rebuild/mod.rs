@@ -3,7 +3,6 @@
 
 mod address;
 mod machines;
-mod offsite_copy;
 mod options;
 mod repository;
 mod steps;
@@ -26,8 +25,8 @@ use super::setup::change::RepoChange;
 use super::setup::{dns_records, git, interruption};
 use super::task::TaskOptions;
 use super::{BuiltInFiles, Exit, pull, remote_worker, task};
+pub use crate::backup::offsite_copy::OffsiteCopy;
 use machines::LostMachine;
-pub use offsite_copy::OffsiteCopy;
 pub use options::RebuildOptions;
 pub use repository::clone;
 pub use steps::RollHead;

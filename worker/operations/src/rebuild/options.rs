@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use windlass_model::ids::NodeName;
 
-use super::offsite_copy::OffsiteCopy;
+use crate::backup::offsite_copy::OffsiteCopy;
 use crate::remote_worker::InstallOptions;
 use crate::setup::host_key::HostKeyTrust;
 

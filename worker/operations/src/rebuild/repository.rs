@@ -12,9 +12,9 @@ use windlass_adapters::node::SshTarget;
 use windlass_model::pin::CLUSTER;
 use windlass_report::report::escape::clean_lines;
 
-use super::offsite_copy::OffsiteCopy;
 use super::options::RebuildOptions;
 use crate::backup::layout::BackupLayout;
+use crate::backup::offsite_copy::OffsiteCopy;
 use crate::backup::{kit, offsite};
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
@@ -105,7 +105,7 @@ pub(super) fn catch_up(session: &Checkout, args: &RebuildOptions) -> Result<bool
         return Ok(false);
     };
     let console = session.console();
-    let downloaded = kit::text(session, &change, &address)
+    let downloaded = kit::text(session.age_identities(), &change, &address)
         .and_then(|kit| OffsiteCopy::open(console, Some(&kit), None))
         .and_then(|copy| copy.download(console, scratch.path()));
     match &downloaded {

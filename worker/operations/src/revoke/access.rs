@@ -44,6 +44,8 @@ pub(super) struct KeyRing {
     pub(super) keys: BTreeMap<String, AccessKey>,
     /// The accounts as which Windlass logs in. They belong to no single person.
     pub(super) shared_accounts: BTreeSet<String>,
+    /// The age keys that earlier revocations have removed.
+    pub(super) revoked_recipients: BTreeSet<String>,
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -70,6 +72,24 @@ pub(super) enum SelectionError {
         "none of these keys is an age key, and whoever keeps theirs can read the renewed secrets. Name that key too (`windlass revoke` lists them), or give --no-age-key if the person has none"
     )]
     NoAgeKey,
+    #[error(
+        "no age key has the name of {person}, and these belong to nobody: {unowned}. Name the person's too, or give --no-age-key if they have none"
+    )]
+    UnownedAgeKeys { person: String, unowned: String },
+    #[error(
+        "{0}, the age key of this computer, was revoked. Give your new key as --age-identity, or put it in the old one's place"
+    )]
+    RevokedReader(String),
+    #[error(
+        "the age key {0} was revoked, but is a recipient again: name it too. Its owner can create a new one"
+    )]
+    Readmitted(String),
+}
+
+/// `mia` in `mia@laptop` and in `Mia's laptop`.
+fn person(label: &str) -> String {
+    let first = label.split(['@', ' ', '\'', '’', ',', ':']).next();
+    first.unwrap_or_default().to_lowercase()
 }
 
 impl AccessKey {
@@ -82,7 +102,7 @@ impl AccessKey {
 
     /// `mia` also names `mia@laptop`. In her account, a key is hers unless it is known as another's.
     fn is_named(&self, word: &str) -> bool {
-        let is_label = |label: &String| label == word || label.split('@').next() == Some(word);
+        let is_label = |label: &String| label == word || person(label) == word.to_lowercase();
         let is_unclaimed = self.keeper.is_none() && !self.is_defined;
         self.id == word
             || self.labels.iter().any(is_label)
@@ -123,11 +143,66 @@ impl KeyRing {
             ids.extend(named.into_iter().map(|key| key.id.clone()));
         }
         self.refuse_kept(&ids)?;
-        let is_new = words.iter().any(|word| !earlier.contains(word));
-        if needs_age_key && is_new && self.of_kind(&ids, AccessKind::Age).next().is_none() {
-            return Err(SelectionError::NoAgeKey);
+        self.refuse_readmitted(&ids)?;
+        let new = Vec::from_iter(words.iter().filter(|word| !earlier.contains(*word)));
+        if needs_age_key && !new.is_empty() {
+            self.require_age_keys(&new, &ids)?;
         }
         Ok(ids)
+    }
+
+    fn refuse_readmitted(&self, ids: &BTreeSet<String>) -> Result<(), SelectionError> {
+        let staying = self.revoked_recipients.difference(ids);
+        match staying.filter_map(|id| self.keys.get(id)).next() {
+            Some(key) if key.keeper == Some(KeyKeeper::Reader) => {
+                Err(SelectionError::RevokedReader(key.id.clone()))
+            }
+            Some(key) => Err(SelectionError::Readmitted(key.id.clone())),
+            None => Ok(()),
+        }
+    }
+
+    /// One person's age key says nothing of another's.
+    fn require_age_keys(
+        &self,
+        words: &[&String],
+        ids: &BTreeSet<String>,
+    ) -> Result<(), SelectionError> {
+        let of_kind = |kind| self.of_kind(ids, kind).filter_map(|id| self.keys.get(id));
+        if of_kind(AccessKind::Age).next().is_none() {
+            return Err(SelectionError::NoAgeKey);
+        }
+        let names_person = |word: &&&String| {
+            of_kind(AccessKind::Ssh).any(|key| key.is_named(word) && key.id != ***word)
+        };
+        let people = BTreeSet::from_iter(words.iter().filter(names_person).map(|it| person(it)));
+        let mut lacking = people.clone();
+        lacking.retain(|name| !of_kind(AccessKind::Age).any(|key| key.is_named(name)));
+        let nameless =
+            of_kind(AccessKind::Age).filter(|key| !people.iter().any(|it| key.is_named(it)));
+        let unowned = Vec::from_iter(self.unowned_recipients(ids).map(|key| key.id.as_str()));
+        if lacking.len() <= nameless.count() || unowned.is_empty() {
+            return Ok(());
+        }
+        Err(SelectionError::UnownedAgeKeys {
+            person: Vec::from_iter(lacking).join(" or "),
+            unowned: unowned.join(", "),
+        })
+    }
+
+    /// The age keys that stay, although neither Windlass nor anyone with a remaining SSH key is
+    /// known to have them.
+    pub(super) fn unowned_recipients<'a>(
+        &'a self,
+        ids: &'a BTreeSet<String>,
+    ) -> impl Iterator<Item = &'a AccessKey> {
+        let staying = move |kind| {
+            (self.keys.values()).filter(move |key| key.kind == kind && !ids.contains(&key.id))
+        };
+        let people = |key: &'a AccessKey| key.labels.iter().map(|label| person(label));
+        let known = BTreeSet::from_iter(staying(AccessKind::Ssh).flat_map(people));
+        staying(AccessKind::Age)
+            .filter(move |key| key.keeper.is_none() && !people(key).any(|it| known.contains(&it)))
     }
 
     pub(super) fn refuse_kept(&self, ids: &BTreeSet<String>) -> Result<(), SelectionError> {
@@ -221,6 +296,49 @@ mod tests {
             let ids = ring().select(&named, &BTreeSet::from(["gone".into()]), true);
             let ids = ids.map(|ids| Vec::from_iter(ids).join(" "));
             assert_eq!(ids, expected.map(str::to_owned), "{words}");
+        }
+    }
+
+    fn select(ring: &KeyRing, words: &str) -> Result<String, SelectionError> {
+        let named = Vec::from_iter(words.split(' ').map(str::to_owned));
+        let ids = ring.select(&named, &BTreeSet::new(), true)?;
+        Ok(Vec::from_iter(ids).join(" "))
+    }
+
+    #[test]
+    fn each_person_needs_an_age_key_while_one_belongs_to_nobody() {
+        let unowned = |person: &str| SelectionError::UnownedAgeKeys {
+            person: person.into(),
+            unowned: "age1old".into(),
+        };
+        let with_bo = "age1mia age1old homely listed manual of-bo";
+        for (label, words, expected) in [
+            ("", "mia bo", Err(unowned("bo"))),
+            ("the spare laptop", "mia bo", Err(unowned("bo"))),
+            ("Bo's laptop", "mia bo", Ok(with_bo)),
+            ("", "mia bo age1old", Ok(with_bo)),
+            ("", "mia mia@desk", Ok("age1mia homely listed manual")),
+            ("me@old", "mia bo", Ok("age1mia homely listed manual of-bo")),
+        ] {
+            let mut ring = ring();
+            ring.entry(AccessKind::Age, "age1old").label(label);
+            let expected = expected.map(str::to_owned);
+            assert_eq!(select(&ring, words), expected, "{label}: {words}");
+        }
+    }
+
+    #[test]
+    fn a_revoked_age_key_never_stays_a_recipient() {
+        use SelectionError::{Readmitted, RevokedReader};
+        for (revoked, words, expected) in [
+            ("age1new", "mia", Some(RevokedReader("age1new".into()))),
+            ("age1old", "mia", Some(Readmitted("age1old".into()))),
+            ("age1old", "mia age1old", None),
+            ("age1gone", "mia", None),
+        ] {
+            let mut ring = ring();
+            ring.revoked_recipients.insert(revoked.into());
+            assert_eq!(select(&ring, words).err(), expected, "{revoked}");
         }
     }
 

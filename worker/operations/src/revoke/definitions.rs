@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 use windlass_model::encrypted_secrets::{self, public_path_of};
 use windlass_model::model::Model;
+use windlass_model::model::revocations::{self, RevokedKey};
 use windlass_model::pin::CLUSTER;
 
 use super::access::{AccessKind, KeyKeeper, KeyRing, ssh_key};
+use super::text::listed;
 use crate::remote_worker::WORKER_KEYS;
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit::{self, scalar};
@@ -82,6 +85,11 @@ fn comment_of<'a>(text: &'a str, recipient: &str) -> Option<(&'a str, &'a str)> 
     Some((line, &line[line.find('#')?..]))
 }
 
+/// The age recipients in the text of cluster.yaml.
+pub(super) fn recipients(cluster: &str) -> BTreeSet<String> {
+    texts(cluster, &RECIPIENTS)
+}
+
 pub(super) fn require_current_sshd(change: &RepoChange) -> Result<()> {
     let component = change.text("components/sshd/component.yaml");
     ensure!(
@@ -104,7 +112,7 @@ pub(super) fn add_keys(ring: &mut KeyRing, change: &RepoChange, model: &Model) -
         key.label(device.text("name")).is_defined = true;
     }
     let text = change.text(CLUSTER)?;
-    for recipient in texts(&text, &RECIPIENTS) {
+    for recipient in recipients(&text) {
         let comment = comment_of(&text, &recipient).map_or("", |(_, comment)| &comment[1..]);
         let key = ring.entry(AccessKind::Age, &recipient);
         key.label(comment).is_defined = true;
@@ -166,13 +174,68 @@ pub(super) fn remove_keys(
     Ok(())
 }
 
-pub(super) fn add_recipient(change: &mut RepoChange, recipient: &str) -> Result<()> {
+/// Its owner's name becomes a comment, where the list has a line for each item.
+pub(super) fn add_recipient(change: &mut RepoChange, recipient: &str, owner: &str) -> Result<()> {
     change.edit(CLUSTER, |text| {
-        yaml_edit::append(text, &RECIPIENTS, recipient)
+        let edited = yaml_edit::append(text, &RECIPIENTS, recipient)?;
+        let owner = owner.replace(char::is_control, " ");
+        if edited == text || owner.is_empty() {
+            return Ok(edited);
+        }
+        let item = format!("- {recipient}");
+        let named = |end| (format!("{item}{end}"), format!("{item} # {owner}{end}"));
+        let endings = ["\n", "\r\n"].map(named);
+        Ok((endings.iter()).fold(edited, |text, (bare, named)| text.replace(bare, named)))
     })
 }
 
-/// The fingerprints of this and all earlier revocations.
+/// The fingerprints of this and all earlier revocations, without those that were readmitted.
 pub(super) fn revoked_ssh_keys(change: &RepoChange) -> Result<BTreeSet<String>> {
-    Ok(texts(&change.text(CLUSTER)?, &REVOKED))
+    let mut listed = texts(&change.text(CLUSTER)?, &REVOKED);
+    listed.retain(|id| revocations::is_fingerprint(id));
+    Ok(listed)
+}
+
+/// The keys to refuse, each with the time of its revocation: that of the record if it is in force,
+/// and otherwise `now`.
+pub(super) fn revoked_keys(
+    change: &RepoChange,
+    ring: &KeyRing,
+    ids: &BTreeSet<String>,
+    now: Timestamp,
+) -> Result<Vec<RevokedKey>> {
+    let (listed, record) = (
+        revoked_ssh_keys(change)?,
+        revocations::all(change.snapshot()),
+    );
+    let named = (ring.of_kind(ids, AccessKind::Ssh)).chain(ring.of_kind(ids, AccessKind::Age));
+    let all = BTreeSet::from_iter(named.chain(listed.iter().map(String::as_str)));
+    let keys = all.into_iter().map(|id| {
+        let recorded = record
+            .iter()
+            .filter(|key| key.id == id)
+            .map(|key| key.time)
+            .max();
+        let time = match recorded {
+            Some(time) if listed.contains(id) => time,
+            // Another computer's clock may be ahead.
+            Some(time) => now.max(
+                time.checked_add(SignedDuration::from_secs(1))
+                    .unwrap_or(time),
+            ),
+            None => now,
+        };
+        let id = id.to_owned();
+        RevokedKey { time, id }
+    });
+    Ok(keys.collect())
+}
+
+pub(super) fn add_to_record(change: &mut RepoChange, ring: &KeyRing, keys: &[RevokedKey]) {
+    let record = revocations::all(change.snapshot());
+    for key in keys.iter().filter(|key| !record.contains(key)) {
+        let labels = ring.keys.get(&key.id).into_iter().flat_map(|it| &it.labels);
+        let text = revocations::with_key(change.snapshot(), key, &listed(labels));
+        change.put(revocations::FILE, text);
+    }
 }

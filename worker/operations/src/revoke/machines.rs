@@ -1,6 +1,7 @@
-//! Reads and removes keys on the nodes and the worker's machine, over SSH and outside any roll.
+//! Reads, blocks and removes keys on the nodes and the worker's machine, over SSH and outside any roll.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::resume_unwind;
 
 use anyhow::{Context as _, Result};
 use base64::Engine as _;
@@ -9,17 +10,20 @@ use windlass_adapters::node::SshTarget;
 use windlass_adapters::secrets::generate;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::model::Model;
+use windlass_model::model::revocations::RevokedKey;
 
 use super::access::{AccessKind, KeyKeeper, KeyRing};
 use crate::checkout::Checkout;
+use crate::console::Console;
 use crate::remote_worker::worker_targets;
 use crate::setup::login::Login;
 use crate::shell_word::quoted;
 use crate::{BuiltInFiles, examples};
 
-/// The component runs the same script in rolls.
-const SCRIPT: &str = "components/sshd/authorized-keys.sh";
-/// In the format of that script.
+/// The component runs the same scripts in rolls.
+const KEYS_SCRIPT: &str = "components/sshd/authorized-keys.sh";
+const BLOCK_SCRIPT: &str = "components/sshd/block-keys.sh";
+/// In the format of the first script.
 const WORKER_FACTS: &str = r"cd /etc/windlass/worker 2>/dev/null || exit 0
 age-keygen -y age.key | sed 's/^/recipient\t/'
 ls secrets | sed 's/^/given\t/'";
@@ -31,7 +35,8 @@ const REPLACE_TOKEN: &str = r#"set -e; file=/etc/windlass/worker/api.token
 cp -p "$file" "$file.new"; cat >"$file.new"; sync "$file.new"; mv "$file.new" "$file""#;
 
 pub(super) struct ClusterMachines {
-    script: String,
+    keys_script: String,
+    block_script: String,
     logins: BTreeMap<String, Login>,
     /// Those of `logins` that have a worker's age key.
     workers: Vec<String>,
@@ -51,12 +56,18 @@ impl ClusterMachines {
         model: &Model,
         ring: &mut KeyRing,
     ) -> Result<Self> {
-        let script = files.starter.get_file(SCRIPT);
-        let script = script.and_then(|file| file.contents_utf8());
+        let script = |path: &'static str| {
+            let text = files
+                .starter
+                .get_file(path)
+                .and_then(|it| it.contents_utf8());
+            text.map(str::to_owned).context(path)
+        };
         let (nodes, workers) = (SshTarget::all(model), worker_targets(model)?);
         let examples = examples::example_nodes(model, &nodes).into_iter();
         let mut machines = Self {
-            script: script.context(SCRIPT)?.to_owned(),
+            keys_script: script(KEYS_SCRIPT)?,
+            block_script: script(BLOCK_SCRIPT)?,
             logins: BTreeMap::new(),
             workers: Vec::new(),
             unreachable: examples
@@ -98,7 +109,7 @@ impl ClusterMachines {
         own.keeper.get_or_insert(KeyKeeper::Login);
         for line in facts.lines() {
             match Vec::from_iter(line.split('\t'))[..] {
-                ["key", account, _, _, id, comment] => {
+                ["key", account, _, _, id, comment, ..] => {
                     let key = ring.entry(AccessKind::Ssh, id).label(comment);
                     key.accounts.insert(account.to_owned());
                     key.machines.insert(name.to_owned());
@@ -117,39 +128,94 @@ impl ClusterMachines {
     }
 
     fn run(&self, login: &Login, arguments: &str) -> Result<String> {
-        login.as_root(&format!("set -- {arguments}\n{}", self.script), b"")
+        login.as_root(&format!("set -- {arguments}\n{}", self.keys_script), b"")
     }
 
-    /// Returns the files that still have one of the keys, as `MACHINE:FILE`.
-    pub(super) fn remove(&mut self, ids: &BTreeSet<String>) -> BTreeSet<String> {
-        let words = Vec::from_iter(ids.iter().map(|id| quoted(id))).join(" ");
-        let mut left = BTreeSet::new();
-        for (name, login) in &self.logins {
-            let remove = format!("remove {} {words}", quoted(&login.target.user));
-            let facts = match self
-                .run(login, &remove)
-                .and_then(|_| self.run(login, "list"))
-            {
-                Ok(facts) => facts,
-                Err(error) => {
-                    self.unreachable.insert(name.clone(), format!("{error:#}"));
-                    continue;
-                }
-            };
-            self.unreachable.remove(name);
+    /// Runs a step on all reachable machines at once, so that a slow one holds up no other.
+    fn on_all<T: Send>(&self, step: impl Fn(&str, &Login) -> T + Sync) -> Vec<(String, T)> {
+        let step = &step;
+        let logins = self.logins.iter();
+        std::thread::scope(|scope| {
+            let reachable = logins.filter(|(name, _)| !self.unreachable.contains_key(*name));
+            let threads = reachable
+                .map(|(name, login)| scope.spawn(move || (name.clone(), step(name, login))));
+            let threads = Vec::from_iter(threads).into_iter();
+            threads
+                .map(|it| it.join().unwrap_or_else(|panic| resume_unwind(panic)))
+                .collect()
+        })
+    }
+
+    /// Makes sshd refuse the keys, and ends their sessions. Returns the machines where that has
+    /// failed, with the reasons.
+    pub(super) fn block(
+        &self,
+        console: &dyn Console,
+        keys: &[RevokedKey],
+    ) -> BTreeMap<String, String> {
+        let keys = Vec::from_iter(keys.iter().filter(|key| key.is_ssh()));
+        if keys.is_empty() {
+            return BTreeMap::new();
+        }
+        let lines = keys
+            .iter()
+            .map(|it| format!("{} {} blocked\n", it.time.as_second(), it.id));
+        let lines = String::from_iter(lines);
+        let script = format!(
+            "keys_script={}\nset -- -\n{}",
+            quoted(&self.keys_script),
+            self.block_script
+        );
+        let disconnect = format!("disconnect {}", words(keys.iter().map(|key| &key.id)));
+        console.wait_for("locking the keys out");
+        let results = self.on_all(|name, login| {
+            let blocked = login.as_root(&script, lines.as_bytes());
+            let disconnected = self.run(login, &disconnect);
+            blocked.and(disconnected)?;
+            console.note(&format!("{name}: sshd refuses the keys"));
+            anyhow::Ok(())
+        });
+        console.settle();
+        let failures = results.into_iter();
+        failures
+            .filter_map(|(name, it)| Some((name, format!("{:#}", it.err()?))))
+            .collect_map()
+    }
+
+    /// Deletes the keys from the files that no release manages. `open_files` tells the result.
+    pub(super) fn remove(&self, ids: &BTreeSet<String>) {
+        let remove =
+            |login: &Login| format!("remove {} {}", quoted(&login.target.user), words(ids));
+        self.on_all(|_, login| drop(self.run(login, &remove(login))));
+    }
+
+    /// The files through which sshd still admits one of the keys, as `MACHINE:FILE`.
+    pub(super) fn open_files(&mut self, ids: &BTreeSet<String>) -> BTreeSet<String> {
+        let mut open = BTreeSet::new();
+        for (name, facts) in self.on_all(|_, login| self.run(login, "list")) {
+            let facts = facts.unwrap_or_else(|error| {
+                self.unreachable.insert(name.clone(), format!("{error:#}"));
+                String::new()
+            });
             for line in facts.lines() {
-                if let ["key", _, file, _, id, _] = Vec::from_iter(line.split('\t'))[..]
+                if let ["key", _, file, _, id, _, state, ..] = Vec::from_iter(line.split('\t'))[..]
                     && ids.contains(id)
+                    && state != "blocked"
                 {
-                    left.insert(format!("{name}:{file}"));
+                    open.insert(format!("{name}:{file}"));
                 }
             }
         }
-        left
+        open
+    }
+
+    pub(super) fn reachable(&self) -> impl Iterator<Item = &String> {
+        (self.logins.keys()).filter(|name| !self.unreachable.contains_key(*name))
     }
 
     fn workers(&self) -> impl Iterator<Item = &Login> {
-        self.workers.iter().filter_map(|name| self.logins.get(name))
+        let reachable = self.reachable().filter(|name| self.workers.contains(name));
+        reachable.filter_map(|name| self.logins.get(name))
     }
 
     pub(super) fn has_worker(&self) -> bool {
@@ -181,4 +247,8 @@ impl ClusterMachines {
         }
         Ok(is_due)
     }
+}
+
+fn words<'a>(ids: impl IntoIterator<Item = &'a String>) -> String {
+    Vec::from_iter(ids.into_iter().map(|id| quoted(id))).join(" ")
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, anyhow, ensure};
 use windlass_adapters::git::{built_in, checkout};
 use windlass_adapters::secrets::{self, age, generate};
-use windlass_model::encrypted_secrets::{self, path_of, public_path_of};
+use windlass_model::encrypted_secrets::{self, EncryptedSecret, path_of, public_path_of};
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::{self, Model, Recipient};
 use windlass_model::pin::{self, PinExpansion};
@@ -21,6 +21,7 @@ use windlass_report::report::findings::{self, Style};
 
 use super::wanted_secrets::wanted;
 use super::{git, interruption};
+use crate::backup::kit_record;
 use crate::checkout::Checkout;
 
 #[derive(Clone)]
@@ -199,12 +200,22 @@ impl RepoChange {
 
     /// Encrypts every secret for the recipients that cluster.yaml now has.
     pub(crate) fn reencrypt(&mut self, session: &Checkout) -> Result<()> {
+        self.reencrypt_with(|old| {
+            age::open(old.armored, session.age_identities())
+                .with_context(|| format!("cannot decrypt {} (give --age-identity FILE)", old.path))
+        })
+    }
+
+    pub(crate) fn reencrypt_with(
+        &mut self,
+        decrypt: impl Fn(EncryptedSecret<'_>) -> Result<SecretText>,
+    ) -> Result<()> {
         let (model, current) = (self.model()?, self.after.clone());
         for old in encrypted_secrets::all(&current) {
-            let secret = age::open(old.armored, session.age_identities()).with_context(|| {
-                format!("cannot decrypt {} (give --age-identity FILE)", old.path)
-            })?;
-            self.put(old.path, encrypted(&model, &secret)?);
+            self.put(old.path, encrypted(&model, &decrypt(old)?)?);
+        }
+        if let Some(record) = kit_record::after_reencryption(&current, &self.after) {
+            self.put(kit_record::FILE, record);
         }
         Ok(())
     }

@@ -61,6 +61,26 @@ pub(crate) fn age_key(given: &[PathBuf]) -> Result<PathBuf> {
     Ok(key)
 }
 
+/// The same for a command that must not create one.
+pub(crate) fn existing_age_key(given: &[PathBuf]) -> Result<PathBuf> {
+    let key = given.first().cloned().map_or_else(default_age_key, Ok)?;
+    let file = key.display();
+    ensure!(
+        key.exists(),
+        "there is no age key {file}: give yours as --age-identity"
+    );
+    Ok(key)
+}
+
+/// `age-keygen` cannot read the file of a hardware key, which has its recipient in a comment.
+pub(crate) fn recipient_among(key: &Path, known: &[String]) -> Result<String> {
+    recipient(key).or_else(|error| {
+        let text = fs::read_to_string(key).unwrap_or_default();
+        let mut named = known.iter().filter(|id| id.starts_with("age1"));
+        named.find(|id| text.contains(*id)).cloned().ok_or(error)
+    })
+}
+
 pub(crate) fn recipient(key: &Path) -> Result<String> {
     let printed = age_keygen("-y", key)?;
     let first = printed.lines().next().map(str::to_owned);

@@ -19,6 +19,8 @@ pub(super) struct ReplayedInput {
     chunks: Option<mpsc::Receiver<Chunk>>,
     kept: Vec<u8>,
     overflowed: bool,
+    /// Whether a command runs the task as one of its steps, without the owner's input.
+    pub(super) is_of_step: bool,
 }
 
 impl ReplayedInput {
@@ -27,9 +29,16 @@ impl ReplayedInput {
         let (sender, receiver) = mpsc::channel(1);
         let input = Self {
             chunks: Some(receiver),
+            is_of_step: true,
             ..Self::default()
         };
         (sender, input)
+    }
+
+    pub(super) fn of_bytes(bytes: &[u8]) -> Self {
+        let (_, mut input) = Self::channel();
+        input.kept = bytes.to_vec();
+        input
     }
 
     pub(super) fn can_replay(&self) -> bool {

@@ -41,10 +41,41 @@ pub async fn run(
     Box::pin(run_in_runtime(session, args, retry)).await
 }
 
+/// The task gets these bytes instead of the owner's standard input.
+#[tokio::main]
+pub(crate) async fn run_as_step(
+    session: &Checkout,
+    args: &TaskOptions,
+    input: &[u8],
+) -> anyhow::Result<ExitCode> {
+    Box::pin(run_with_input(
+        session,
+        args,
+        None,
+        ReplayedInput::of_bytes(input),
+    ))
+    .await
+}
+
 pub(super) async fn run_in_runtime(
     session: &Checkout,
     args: &TaskOptions,
     retry: Option<RetryRoll<'_>>,
+) -> anyhow::Result<ExitCode> {
+    Box::pin(run_with_input(
+        session,
+        args,
+        retry,
+        ReplayedInput::default(),
+    ))
+    .await
+}
+
+async fn run_with_input(
+    session: &Checkout,
+    args: &TaskOptions,
+    retry: Option<RetryRoll<'_>>,
+    input: ReplayedInput,
 ) -> anyhow::Result<ExitCode> {
     let Some((model, _)) = session.nodes_despite_errors()? else {
         return Ok(Exit::Findings.into());
@@ -95,7 +126,6 @@ pub(super) async fn run_in_runtime(
         session.console().error("Nothing was run.");
         return Ok(Exit::Findings.into());
     }
-    let input = ReplayedInput::default();
     let (status, _) = runner::run(session, &nodes, &calls, on_each, input).await?;
     if status == 0 && on_each && report_skipped(session, &model, component, &catalog)? {
         return Ok(Exit::Findings.into());

@@ -1,5 +1,7 @@
 //! Runs a task on its nodes, one after the other.
 
+use std::time::Duration;
+
 use anyhow::{Context as _, bail, ensure};
 use tokio::signal::unix::{SignalKind, signal};
 use windlass_adapters::node::{Nodes, NodesTaskExt as _, TaskCall};
@@ -14,6 +16,7 @@ const TIMED_OUT: u8 = 124;
 pub(super) const INTERRUPTED: u8 = 130;
 /// As `ssh` reports it.
 const CONNECTION_LOST: u8 = 255;
+const REMINDER_SECONDS: u64 = 50;
 
 #[derive(Debug, thiserror::Error)]
 #[error("the input is incomplete, so the task was stopped: {0}")]
@@ -76,6 +79,19 @@ pub(super) async fn run(
     Ok((result, calls.len().saturating_sub(1)))
 }
 
+/// The task writes to the terminal itself, so its silence cannot be seen here. This never returns.
+async fn remind(session: &Checkout, call: &TaskCall<'_>) {
+    for seconds in (REMINDER_SECONDS..).step_by(REMINDER_SECONDS as usize) {
+        tokio::time::sleep(Duration::from_secs(REMINDER_SECONDS)).await;
+        let (node, task) = (call.node, &call.task);
+        let words = format!(
+            "{node}: the task {} of {} has run for {seconds} s",
+            task.name, task.component
+        );
+        session.console().note(&clean(&words));
+    }
+}
+
 pub(super) async fn run_on_node(
     session: &Checkout,
     nodes: &Nodes,
@@ -91,7 +107,9 @@ pub(super) async fn run_on_node(
     };
     let mut started = started?;
     let (mut pipe, began) = (started.ssh.stdin.take(), std::time::Instant::now());
+    let is_of_step = input.is_of_step;
     let unreadable = tokio::select! {
+        () = remind(session, call), if is_of_step => None,
         _ = started.ssh.wait() => None,
         () = cancel.cancelled() => None,
         error = input.feed(&mut pipe) => Some(error),
