@@ -1118,10 +1118,28 @@ suites:
     inputs:
       - repo-template/components/backups/windlass_backups/offsite
       - repo-template/components/sshd/authorized-keys.sh
+      - repo-template/components/sshd/block-keys.sh
       - repo-template/components/wireguard/
       - worker/cli/src/revoke.rs
+      - worker/model/src/model/revocations.rs
+      - worker/render/src/render/secret_holders.rs
+      - worker/service/src/deploy/readmission.rs
+      - worker/service/src/deploy/releases/secret_values.rs
       - worker/operations/src/revoke/
       - tests/tests/backups/revoke.sh
+
+  - name: real-s3
+    image: stack
+    on_demand: true
+    needs: [restic]
+    tests:
+      - "windlass-tests::e2e backups::rebuild::minio_"
+    inputs:
+      - repo-template/components/backups/windlass_backups/offsite
+      - worker/adapters/src/s3.rs
+      - worker/operations/src/backup/kit
+      - worker/operations/src/backup/offsite
+      - tests/tests/backups/s3.sh
 
   - name: backups-tables
     image: stack

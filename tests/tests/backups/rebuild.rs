@@ -1,5 +1,5 @@
 //! A whole application is restored, and a lost cluster rebuilt. The owner's steps are the functions
-//! of `rebuild.sh`, `commands.sh` and `total-loss.sh`.
+//! of `rebuild.sh` and of the scripts that it includes.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -123,4 +123,14 @@ fn a_stack_serves_while_keys_are_revoked() -> Result<()> {
     let scene = Scene::new(&["vps1", "vps2"])?;
     allow_worker(scene.lab.node("vps1"))?;
     scene.play("revoke_keys")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn minio_keeps_the_copy_and_the_kit_is_proven() -> Result<()> {
+    let found = Command::new("minio").arg("--version").status();
+    ensure!(found.is_ok(), "minio is not in PATH: see tests/README.md");
+    let scene = Scene::new(&["vps1"])?;
+    allow_worker(scene.lab.node("vps1"))?;
+    scene.play("copy_to_s3")
 }

@@ -241,4 +241,6 @@ rebuild_galera() {
 . "$project/tests/tests/backups/total-loss.sh"
 # shellcheck source=/dev/null
 . "$project/tests/tests/backups/revoke.sh"
+# shellcheck source=/dev/null
+. "$project/tests/tests/backups/s3.sh"
 "$1"

@@ -16,7 +16,7 @@ check() { "$@" || { echo "FAILED: $*" >&2 && failures=$((failures + 1)); }; }
 a_shop_with_a_colleague() {
     mkdir "$keys"
     cp "$WINDLASS_IDENTITY" "$keys/stolen"
-    for key in mia:mia@laptop desk:mia@desk unnamed: former: bo:bo@laptop new:me@new; do
+    for key in mia:mia@laptop desk:mia@desk unnamed: former: bo:bo@laptop cy:cy@laptop di:di@laptop new:me@new; do
         ssh-keygen -qt ed25519 -N '' -C "${key#*:}" -f "$keys/${key%:*}"
     done
     age-keygen -o "$keys/mia.age"
@@ -43,6 +43,17 @@ a_shop_with_a_colleague() {
     vars:
       users:
         - { name: mia, sudo: true, operator: true, ssh_keys: ["$(cat "$keys/mia.pub")"] }
+        - { name: cy, operator: true, ssh_keys: ["$(cat "$keys/cy.pub")"] }
+        - { name: di, operator: true, ssh_keys: ["$(cat "$keys/di.pub")"] }
+YAML
+    mkdir components/picky
+    cat >components/picky/component.yaml <<'YAML'
+name: picky
+description: Refuses a new password while /etc/picky.refuses exists.
+on: all
+secrets: [{ name: picky, make: password, renew: {} }]
+files: [{ path: /etc/picky, content: "{{ secrets.picky }}", secret: true }]
+apply: [{ when: /etc/picky, run: "test ! -e /etc/picky.refuses || cmp /etc/picky /etc/picky.refuses" }]
 YAML
     commit 'Add mia'
     windlass backup enable --offsite /srv/restic
@@ -62,6 +73,33 @@ YAML
     ssh_as mia root vps1
     ssh_as unnamed mia vps2
     ssh_as desk root vps2
+}
+
+# revoke_only NAME: the person has no age key, and no secret is renewed.
+revoke_only() {
+    local secret options=()
+    for secret in secrets/*.age; do options+=(--keep "$(basename "$secret" .age)"); done
+    windlass revoke "$1" --no-age-key --yes "${options[@]}"
+}
+is_locked_out() { is_refused "$1" root vps1 && is_refused "$1" root vps2; }
+push_and_wait() { git push -q -o no-wait && windlass status --wait; }
+
+only_a_readmission_admits_a_key_again() {
+    check revoke_only cy
+    check is_locked_out cy
+    windlass rollback --yes
+    check on vps1 'grep -rq cy@laptop /etc/ssh/authorized_keys.d'
+    check is_locked_out cy
+    git revert --no-edit HEAD
+    check fails push_and_wait
+    check says WL607
+    check is_locked_out cy
+    git revert --no-edit HEAD
+    sed -i "s|, \"\?$(fingerprint cy)\"\?||; /^      users:/a\\        - { name: cy, operator: true, ssh_keys: [\"$(cat "$keys/cy.pub")\"] }" cluster.yaml
+    git commit -qam 'Admit cy again'
+    check push_and_wait
+    check ssh_as cy root vps1
+    check ssh_as cy root vps2
 }
 
 guards_change_nothing() {
@@ -90,6 +128,33 @@ on_a_new_laptop() {
     git push
 }
 
+a_release_fails() {
+    sed -i 's|command: /usr/bin/python3 /shop.py migrate|command: /usr/bin/python3 -c "exit(3)"|' stacks/shop/compose.yaml
+    git commit -qam 'Break the migration'
+    fails push_and_wait
+}
+
+# No commit can reach a node.
+locked_out_while_frozen() {
+    local began command
+    sed -i 's/^policy:.*/&\n  freeze: [{ from: "2020-01-01T00:00[UTC]", until: "2099-01-01T00:00[UTC]", reason: Test }]/' cluster.yaml
+    git commit -qam Freeze
+    "$PROGRAM" "${revoke[@]}" </dev/null >"${said:?}" 2>&1 &
+    command=$!
+    keep_trying 60 0.1 grep -q 'The command takes' "$said"
+    began=$SECONDS
+    check keep_trying 30 0.2 is_locked_out mia 2>/dev/null
+    echo "locked out $((SECONDS - began)) s after the plan"
+    check fails wait $command
+    cat "$said"
+    check says ADD 'no longer open vps1, vps2' 'REPLACE THE COPY OF YOUR AGE KEY' 'NOT complete'
+    check grep -E '^shop_db +NO +The commit that removes the keys is not live' "$said"
+    check on vps1 'grep -rq mia@laptop /etc/ssh/authorized_keys.d'
+    check has_ended "$session"
+    sed -i '/^  freeze:/d' cluster.yaml
+    git commit -qam Thaw
+}
+
 take_orders() {
     local count=0
     until [ -e ../enough ]; do
@@ -103,19 +168,26 @@ take_orders() {
 
 revoked_despite_an_interruption() {
     local revoke=(revoke mia "$(fingerprint stolen)" "$stolen_age" --keep registry_ci --keep registry_tls --yes) session load command
+    a_release_fails
+    on vps2 'cp /etc/picky /etc/picky.refuses'
     ssh_as desk root vps2 'sleep 3000' </dev/null >/dev/null 2>&1 &
     session=$!
     take_orders >../orders 2>&1 &
     load=$!
     token=$(on vps1 'cat /etc/windlass/worker/api.token')
+    locked_out_while_frozen
     "$PROGRAM" "${revoke[@]}" </dev/null >../first 2>&1 &
     command=$!
     keep_trying 600 0.2 eval "git log -1 --format=%s | grep -q 'Renew secrets of wireguard' || has_ended $command"
     check kill $command
     check fails wait $command
     cat ../first
-    check has_ended $session
     kill $session 2>/dev/null || true
+    check fails windlass "${revoke[@]}"
+    check grep -E '^picky +NO +Its roll has failed' "$said"
+    check same "$(grep -c ' NO ' "$said")" 1
+    check is_unchanged picky
+    on vps2 'rm /etc/picky.refuses'
     check windlass "${revoke[@]}"
     check says 'Revoked mia' 'wireguard: Devices' 'windlass backup kit' 'secret renew shop_secret_key'
     touch ../enough
@@ -123,6 +195,10 @@ revoked_despite_an_interruption() {
     echo "$(wc -l <../orders) orders, the slowest: $(sort -k 2 -rn ../orders | sed -n 1,3p | xargs -d '\n')"
     check fails grep -v '^200 ' ../orders
     check same "$(git log --format=%s | grep -c 'Renew secrets of wireguard')" 1
+    # No commit of the command has tried the failed release again.
+    check fails grep -h 'migrate.*\(failed\|status 3\)' ../first "$said"
+    git revert --no-edit "$(git log -1 --format=%H --grep '^Break the migration')"
+    check push_and_wait
 }
 
 only_the_others_have_access() {
@@ -133,7 +209,7 @@ only_the_others_have_access() {
     done
     check ssh_as bo root vps2
     for secret in secrets/*.age; do check fails age -d -i "$keys/mia.age" "$secret" 2>/dev/null; done
-    for secret in wireguard.vps{1,2} backups.vps2 shop_db shop_pg registry backup_offsite; do check is_renewed "$secret"; done
+    for secret in wireguard.vps{1,2} backups.vps2 shop_db shop_pg registry picky backup_offsite; do check is_renewed "$secret"; done
     for secret in shop_secret_key mail_token registry_ci; do check is_unchanged $secret; done
     check same "$(on vps2 'wg show wg-mesh public-key')" "$(cat keys/wireguard.vps2.pub)"
     check fails same "$(on vps1 'cat /etc/windlass/worker/api.token')" "$token" 2>/dev/null
@@ -147,7 +223,8 @@ old_backups_are_readable() {
     check on vps2 "RESTIC_PASSWORD=$(was backup_offsite) restic -r /srv/restic snapshots 2>&1 | grep 'wrong password'"
     first=$(on vps2 'windlass-backups restic snapshots --json' | jq -r 'min_by(.time).id')
     check on vps2 "RESTIC_PASSWORD=$(value_of backup_offsite) restic -r /srv/restic restore $first --target /tmp/first && grep -rx a /tmp/first/volume"
-    check test ! -e keys/backup_kit.md
+    windlass status || true
+    check says 'The off-site password has changed'
     check windlass backup kit ../new-kit
     check windlass revoke
     check fails says mia
@@ -157,13 +234,41 @@ old_backups_are_readable() {
     check fails says 'Renew shop'
 }
 
+# Only the owner's computer cannot reach vps2, so its roll must block the key.
+an_unreachable_node_is_named() {
+    local desk
+    desk=$(on vps2 'printenv SSH_CLIENT' | cut -d ' ' -f 1)
+    exec 7> >(on vps2 "iptables -I INPUT -s $desk -p tcp --syn -j REJECT; cat; iptables -D INPUT -s $desk -p tcp --syn -j REJECT")
+    eventually fails on vps2 true
+    check fails revoke_only di
+    check says 'no longer open vps1.' 'the keys may still open vps2'
+    check is_refused di root vps1
+    exec 7>&-
+    eventually on vps2 true
+    check on vps2 "grep -qF $(fingerprint di) /etc/ssh/windlass-revoked"
+    check revoke_only di
+}
+
+# sshd reads only one list.
+an_own_list_stays_in_force() {
+    on vps2 'cat >/etc/ssh/own-revoked && echo RevokedKeys /etc/ssh/own-revoked >/etc/ssh/sshd_config.d/00-own.conf && systemctl reload ssh' <"$keys/bo.pub"
+    eventually on vps2 true
+    check revoke_only cy
+    check on vps2 'grep -qFf - /etc/ssh/own-revoked' < <(cut -d ' ' -f 2 "$keys/cy.pub")
+    check is_locked_out cy
+    check is_refused bo root vps2
+}
+
 revoke_keys() {
     failures=0
     a_shop_with_a_colleague
+    only_a_readmission_admits_a_key_again
     guards_change_nothing
     on_a_new_laptop
     revoked_despite_an_interruption
     only_the_others_have_access
     old_backups_are_readable
+    an_unreachable_node_is_named
+    an_own_list_stays_in_force
     same "$failures" 0
 }
