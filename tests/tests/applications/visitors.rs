@@ -18,7 +18,7 @@ pub fn their_failures_stop_or_undo_a_release(platform: &Platform, good: &str) ->
     cluster.append(SITE, "timeout: 9s\ntraffic: { warm_up: 2s }\n")?;
     platform.push_shop(&["typo", "hang", "reset", "known-typo", "late-typo"])?;
     platform.rolled_out("Soak for longer")?;
-    let writers = Writers::at(platform, "shop", "orders/b")?;
+    let writers = Writers::at(platform, "shop", "orders/g")?;
     writers.unharmed(platform, "nothing")?;
     a_typo_is_stopped_at_the_first_node(platform, good)?;
     other_faults_are_stopped(platform, good)?;
