@@ -1,6 +1,8 @@
 //! The record of every key that `windlass revoke` has removed. It only grows, so a deliberate
 //! readmission, which leaves it alone, differs from a revert, which shortens it.
 
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 
 use super::{Model, Recipient};
@@ -79,11 +81,15 @@ pub fn with_key(snapshot: &Snapshot, key: &RevokedKey, names: &str) -> String {
     format!("{text}{}\n", line.trim_end())
 }
 
-/// The keys of the earlier record that the later one lacks.
+/// The revocations of the earlier record that the later one neither has nor repeats.
 pub fn lost(earlier: &Snapshot, later: &Snapshot) -> Vec<RevokedKey> {
-    let (mut keys, mut kept) = (all(earlier), all(later));
-    kept.sort();
-    keys.retain(|key| kept.binary_search(key).is_err());
+    let mut newest = BTreeMap::new();
+    for RevokedKey { time, id } in all(later) {
+        let known = newest.entry(id).or_insert(time);
+        *known = time.max(*known);
+    }
+    let mut keys = all(earlier);
+    keys.retain(|key| newest.get(&key.id).is_none_or(|time| *time < key.time));
     keys
 }
 
@@ -158,6 +164,8 @@ mod tests {
         let twice = record(&[first, second.clone()]);
         assert_eq!(lost(&twice, &once), [second]);
         assert_eq!(lost(&once, &twice), []);
+        let revoked_again = record(&[key(9, SSH)]);
+        assert_eq!(lost(&twice, &revoked_again), []);
     }
 
     #[test]
