@@ -255,7 +255,7 @@ def _copy() -> None:
 
 def around(times: list[float], until: float) -> list[int]:
     """Among the sorted times of copies, the last up to `until` has its files, and the next has its databases' logs."""
-    later = sum(time <= until for time in times)
+    later = sum(taken <= until for taken in times)
     return [index for index in (later - 1, later) if 0 <= index < len(times)]
 
 
@@ -263,9 +263,9 @@ def fetch_before(loss: float, until: int | None) -> None:
     """Later copies are those of rebuilt machines."""
     _configure()
     _repository_id()
-    if not (copies := [(time, it["id"]) for time, it in _copies() if int(time) <= loss]):
+    if not (copies := [(taken, it["id"]) for taken, it in _copies() if int(taken) <= loss]):
         raise Failure("the off-site repository has no copy from before the loss")
-    for index in around([time for time, _ in copies], until or loss + 1):
+    for index in around([taken for taken, _ in copies], until or loss + 1):
         fetch(copies[index][1])
 
 
