@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::model::regressions::{RegressionId, RegressionKind};
+use windlass_model::model::stack::ServiceKind;
 use windlass_model::model::traffic::TrafficPolicy;
-use windlass_model::model::{Defined, DefinedExt as _, Model, Site};
+use windlass_model::model::{Defined, DefinedExt as _, Model, ModelStacksExt as _, Site};
 use windlass_model::release::Bundle;
 use windlass_model::stored::{Extensible as _, Extension};
 use windlass_render::render::RequestCounter;
@@ -119,10 +120,11 @@ fn edges(bundle: &Bundle, plan: &Plan) -> BTreeMap<NodeName, RequestCounter> {
 }
 
 fn has_job(model: &Model, stack: &str) -> bool {
-    let mut stacks = model.definitions.get("stacks").into_iter().flatten();
-    let found = stacks.find(|(name, _)| name.as_str() == stack);
-    let services = found.and_then(|(_, stack)| stack["services"].as_object());
-    services.is_some_and(|all| all.values().any(|service| service["kind"] == "job"))
+    let mut services = model
+        .stack(stack)
+        .into_iter()
+        .flat_map(|it| it.services.values());
+    services.any(|service| service.kind == ServiceKind::Job)
 }
 
 /// The versions that lead to the last one, the oldest first. A return drops the versions that it

@@ -54,6 +54,7 @@ pub mod scalars;
 pub mod selector;
 mod site_certificates;
 pub mod spelling;
+mod stacks;
 pub mod traffic;
 pub mod trusted_proxies;
 mod unread_paths;
@@ -71,6 +72,7 @@ pub use compose::changes::{engine_changes, server_passwords, stack_changes};
 pub use compose::dockerignore::DockerIgnore;
 pub use compose::follow_rule;
 pub use compose::secret_uses::uses_beyond_logins;
+pub use compose::stack;
 pub use compose::syntax as compose_syntax;
 pub use compose::{is_confidential_line, is_system_path};
 pub use crosscheck::caa_exclusions;
@@ -84,6 +86,7 @@ pub use placement::ModelPlacementExt;
 pub use recipient::Recipient;
 pub use renamed::host_keys;
 pub use retired::Retired;
+pub use stacks::ModelStacksExt;
 pub use unread_paths::UnreadPaths;
 pub use written::FurtherKeys;
 pub use zone::{Record, RecordType, Zone};
@@ -103,6 +106,8 @@ pub struct Defined<T> {
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
     pub(crate) further: FurtherKeys,
+    /// The stack whose JSON is the value.
+    stack: Option<Arc<stack::Stack>>,
 }
 
 impl<T> Deref for Defined<T> {
@@ -121,6 +126,7 @@ impl<T> Defined<T> {
             secrets,
             beside: Vec::new(),
             further: FurtherKeys::default(),
+            stack: None,
         }
     }
 

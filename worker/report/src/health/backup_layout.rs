@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 use windlass_model::ids::NodeName;
-use windlass_model::model::{Model, is_system_path};
+use windlass_model::model::stack::{Mount, Storage};
+use windlass_model::model::{Model, ModelStacksExt as _, is_system_path};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::component::{self, Components, Folder};
 
@@ -88,21 +89,17 @@ fn variable<'a>(
 /// One entry for each mount that backups would copy or dump. `sharing` nodes have the shared volumes.
 fn volumes(model: &Model, sharing: &[NodeName]) -> Vec<OwnedData> {
     let mut found = Vec::new();
-    for (name, stack) in model.definitions.get("stacks").into_iter().flatten() {
-        for (_, service) in stack["services"].as_object().into_iter().flatten() {
-            let nodes: Vec<NodeName> =
-                serde_json::from_value(service["nodes"].clone()).unwrap_or_default();
-            let mounts = service["mounts"].as_array().into_iter().flatten();
-            for mount in mounts.filter(|it| is_data(it)) {
-                let is_shared = mount["type"] == "shared";
-                if is_shared || nodes.len() == 1 {
+    for stack in model.stacks() {
+        for service in stack.services.values() {
+            for mount in service.mounts.iter().filter(|it| is_data(it)) {
+                if mount.is_shared() || service.only_node().is_some() {
                     found.push(OwnedData {
-                        name: format!("stack/{name}"),
-                        volume: mount["source"].as_str().map(str::to_owned),
-                        nodes: if is_shared && !sharing.is_empty() {
+                        name: format!("stack/{}", stack.name),
+                        volume: Some(mount.source().to_owned()),
+                        nodes: if mount.is_shared() && !sharing.is_empty() {
                             sharing.to_vec()
                         } else {
-                            nodes.clone()
+                            service.nodes.clone()
                         },
                     });
                 }
@@ -112,9 +109,14 @@ fn volumes(model: &Model, sharing: &[NodeName]) -> Vec<OwnedData> {
     found
 }
 
-fn is_data(mount: &Value) -> bool {
-    let source = mount["source"].as_str().unwrap_or_default();
-    let file_system = mount["options"]["type"].as_str();
-    let is_local = mount["driver"].is_null() && file_system.is_none_or(|kind| kind == "none");
-    !source.is_empty() && mount["read_only"] != true && is_local && !is_system_path(source)
+fn is_data(mount: &Mount) -> bool {
+    let has_driver = matches!(
+        mount.storage,
+        Storage::Volume {
+            driver: Some(_),
+            ..
+        }
+    );
+    let is_local = !has_driver && mount.option("type").is_none_or(|kind| kind == "none");
+    mount.keeps_writes() && is_local && !is_system_path(mount.source())
 }

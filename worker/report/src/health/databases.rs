@@ -1,7 +1,6 @@
 //! Which clustered service holds a stack's database. No definition spells that out.
 
-use serde_json::Value;
-use windlass_model::model::Model;
+use windlass_model::model::{Model, ModelStacksExt as _};
 
 /// For a database without `engine`.
 const DEFAULT_ENGINE: &str = "mariadb";
@@ -14,14 +13,12 @@ pub(super) fn is_service(component: &str) -> bool {
 
 /// `None` for a stack without `x-database`.
 pub(super) fn service_of(model: &Model, stack: &str) -> Option<&'static str> {
-    let name = definition(model, "stacks", stack)?["database"].as_str()?;
-    let engine = definition(model, "databases", name)
+    let name = model.stack(stack)?.database.as_deref()?;
+    let databases = model.definitions.get("databases");
+    let engine = databases
+        .and_then(|all| all.get(name))
         .and_then(|database| database["engine"].as_str())
         .unwrap_or(DEFAULT_ENGINE);
     let (_, service) = SERVICES.into_iter().find(|(known, _)| *known == engine)?;
     Some(service)
-}
-
-fn definition<'a>(model: &'a Model, kind: &str, name: &str) -> Option<&'a Value> {
-    Some(&**model.definitions.get(kind)?.get(name)?)
 }

@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_model::model::Model;
+use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_model::snapshot::Snapshot;
 use windlass_model::yaml::as_tree;
 use windlass_report::report::message::Text;
 
 /// By the stack's name.
 pub(crate) fn of_stacks(model: &Model, snapshot: &Snapshot) -> BTreeMap<String, Text> {
-    let stacks = model.definitions.get("stacks").into_iter().flatten();
-    let described = stacks.filter_map(|(name, stack)| {
+    let described = model.stacks().filter_map(|stack| {
         let document = as_tree(&stack.file, snapshot.file(&stack.file)?).ok()?;
         let key = |key| document.get("x-source")?.get(key)?.text();
         let commit = Text::commit(
@@ -20,7 +19,7 @@ pub(crate) fn of_stacks(model: &Model, snapshot: &Snapshot) -> BTreeMap<String, 
         );
         let time = key("time").and_then(|text| text.parse::<Timestamp>().ok());
         let time = time.map(|time| time.strftime(" of %F %R UTC").to_string());
-        Some((name.to_string(), commit.words(time.unwrap_or_default())))
+        Some((stack.name.clone(), commit.words(time.unwrap_or_default())))
     });
     described.collect()
 }

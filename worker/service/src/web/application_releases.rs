@@ -7,7 +7,7 @@ use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_model::model::names::Label;
-use windlass_model::model::{self, Model};
+use windlass_model::model::{self, Model, ModelStacksExt as _};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::repeats;
 use windlass_report::report::message::Text;
@@ -37,11 +37,10 @@ impl ReleasedCode {
 }
 
 fn builds(model: &Model, stack: &Label) -> Option<BTreeMap<String, BTreeSet<String>>> {
-    let stack = model.definitions.get("stacks")?.get(stack)?;
     let mut builds: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (name, service) in stack["services"].as_object()? {
-        let image = service["image"].as_str();
-        if let Some((_, tag)) = image.and_then(|it| it.strip_prefix(BUILT)?.split_once(':')) {
+    for (name, service) in &model.stack(stack.as_str())?.services {
+        let built = service.image.strip_prefix(BUILT);
+        if let Some((_, tag)) = built.and_then(|it| it.split_once(':')) {
             builds
                 .entry(tag.to_owned())
                 .or_default()

@@ -11,6 +11,7 @@ use super::definition_secrets::{NamedSecret, SecretRecipe};
 use super::files::{brought_folders, brought_kinds};
 use super::named_secrets::known_secrets;
 use super::names::Label;
+use super::stacks::STACKS;
 use super::{Defined, Model};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location, Severity};
@@ -58,7 +59,7 @@ pub(super) mod secret_uses;
 mod servers;
 mod shared_storage;
 mod sites;
-mod stack;
+pub mod stack;
 mod start_order;
 pub mod syntax;
 mod text;
@@ -128,6 +129,22 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
     collisions::check(model, &stacks, findings);
     sites::resolve(model, &stacks, &broken, findings);
     closed_ports::check(snapshot, model, &stacks, findings);
+    attach(model, stacks);
+}
+
+/// Keeps each stack beside its JSON, for `ModelStacksExt`.
+fn attach(model: &mut Model, stacks: Vec<Stack>) {
+    for mut stack in stacks {
+        for build in stack.builds.values_mut() {
+            build.data = String::new();
+        }
+        let defined = model.definitions.get_mut(STACKS);
+        if let Some(defined) = defined.and_then(|all| all.get_mut(stack.name.as_str()))
+            && *defined.file == stack.file
+        {
+            defined.stack = Some(Arc::new(stack));
+        }
+    }
 }
 
 /// Withdraws the warning that nothing reads a top-level folder, if a build does.

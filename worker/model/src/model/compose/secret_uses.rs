@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
+use super::stack::Service;
 use super::text::{Interpolated, Piece};
-use crate::model::Model;
+use crate::model::{Model, ModelStacksExt as _};
 
 const DATABASES: &str = "DB DATABASE DATASOURCE SQL PG PGSQL PSQL POSTGRES POSTGRESQL POSTGIS MYSQL MYSQL2 MYSQLADMIN MARIADB TRILOGY ECTO PGPASSWORD DBPASS DBPASSWORD";
 const PASSWORD_ENDINGS: [&str; 5] = ["PASSWORD", "PASSWD", "PASS", "PWD", "PW"];
@@ -16,11 +15,10 @@ const OTHER_SUBJECTS: [&str; 7] = ["CRYPT", "CIPHER", "KEY", "SALT", "REDIS", "M
 /// For each such secret, its first such place, as in "`APP_KEY` of the stack `shop`".
 pub fn uses_beyond_logins(model: &Model) -> BTreeMap<String, String> {
     let mut places = BTreeMap::new();
-    for (stack, definition) in model.definitions.get("stacks").into_iter().flatten() {
-        let services = definition["services"].as_object().into_iter().flatten();
-        for (label, text) in services.flat_map(|(_, service)| settings(service)) {
-            for secret in other_uses(&label, &text) {
-                let place = || format!("`{label}` of the stack `{stack}`");
+    for stack in model.stacks() {
+        for (label, text) in stack.services.values().flat_map(settings) {
+            for secret in other_uses(label, &text) {
+                let place = || format!("`{label}` of the stack `{}`", stack.name);
                 places.entry(secret).or_insert_with(place);
             }
         }
@@ -29,36 +27,31 @@ pub fn uses_beyond_logins(model: &Model) -> BTreeMap<String, String> {
 }
 
 /// Every text of a service, after the name that tells its purpose.
-fn settings(service: &Value) -> Vec<(String, String)> {
-    let variables = || service["environment"].as_object().into_iter().flatten();
-    let mut settings = Vec::from_iter(variables().map(|(name, it)| (name.clone(), joined(it))));
-    for file in service["files"].as_array().into_iter().flatten() {
-        let readers = variables().filter(|(_, value)| **value == file["target"]);
-        let mut labels = Vec::from_iter(readers.map(|(name, _)| name.clone()));
+fn settings(service: &Service) -> Vec<(&str, String)> {
+    let variables = || service.environment.iter();
+    let mut settings = Vec::from_iter(variables().map(|(name, it)| (name.as_str(), it.0.clone())));
+    for file in &service.files {
+        let readers = variables().filter(|(_, value)| value.0 == file.target);
+        let mut labels = Vec::from_iter(readers.map(|(name, _)| name.as_str()));
         if labels.is_empty() {
-            labels.push(joined(&file["target"]));
+            labels.push(&file.target);
         }
-        settings.extend(labels.into_iter().map(|it| (it, joined(&file["text"]))));
+        let text = file.text.clone().unwrap_or_default().0;
+        settings.extend(labels.into_iter().map(|label| (label, text.clone())));
     }
-    let rest = service.as_object().into_iter().flatten();
-    let rest = rest.filter(|(key, _)| !["environment", "files"].contains(&key.as_str()));
-    settings.extend(rest.map(|(key, value)| (key.clone(), joined(value))));
+    let line = |words: Option<&Vec<Interpolated>>| {
+        Vec::from_iter(words.into_iter().flatten().map(Interpolated::as_str)).join(" ")
+    };
+    let labels = service.labels.iter();
+    let labels = labels.map(|(name, value)| format!("{name}={}\n", value.0));
+    let test = service.healthcheck.as_ref().and_then(|it| it.test.as_ref());
+    settings.extend([
+        ("entrypoint", line(service.entrypoint.as_ref())),
+        ("command", line(service.command.as_ref())),
+        ("labels", labels.collect()),
+        ("healthcheck", format!("test={}", line(test))),
+    ]);
     settings
-}
-
-/// The words of a command stay on one line, and the entries of a map get a line each.
-fn joined(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.clone(),
-        Value::Array(items) => Vec::from_iter(items.iter().map(joined)).join(" "),
-        Value::Object(map) => {
-            let entries = map
-                .iter()
-                .map(|(key, it)| format!("{key}={}\n", joined(it)));
-            entries.collect()
-        }
-        _ => String::new(),
-    }
 }
 
 fn other_uses(label: &str, text: &str) -> Vec<String> {

@@ -14,7 +14,7 @@ use super::keys;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum DatabaseEngine {
+pub enum DatabaseEngine {
     Postgres,
     Mariadb,
     Mysql,
@@ -68,9 +68,9 @@ pub(super) const PROGRAMS: &str = "postgres mysqld mysqld_safe mariadbd mariadbd
     keydb-server elasticsearch eswrapper opensearch influxd influxdb3 clickhouse-server couchdb cassandra neo4j sqlservr";
 
 /// A service that runs a database server, as templates get it.
-#[derive(Debug, Serialize)]
-pub(super) struct DatabaseServer {
-    pub(super) engine: DatabaseEngine,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct DatabaseServer {
+    pub engine: DatabaseEngine,
     pub(super) major: Option<u32>,
     /// The data folder in the container.
     pub(super) data: String,
@@ -81,7 +81,7 @@ pub(super) struct DatabaseServer {
     pub(super) is_certain: bool,
 }
 
-#[derive(Debug)]
+#[derive(Debug, PartialEq, Eq)]
 pub(super) struct ImageLayout {
     pub(super) engine: DatabaseEngine,
     /// `OWNER/NAME`, or `NAME` of any owner, because mirrors and derived images keep the layout.

@@ -1,43 +1,44 @@
-//! A stack as templates get it. It has no line numbers, so moving a line changes nothing on a node.
+//! A stack's normal form. Rust code reads these types, and templates get their JSON, which has no
+//! line numbers, so that moving a line changes nothing on a node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::servers::DatabaseServer;
-use super::text::Interpolated;
+pub use super::servers::{DatabaseEngine, DatabaseServer};
+pub use super::text::Interpolated;
 use crate::ids::NodeName;
 use crate::yaml::At;
 
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Stack {
-    pub(super) name: String,
-    pub(super) file: String,
-    pub(super) database: Option<String>,
-    pub(super) secrets: BTreeSet<String>,
-    pub(super) private: BTreeMap<String, String>,
-    pub(super) version: String,
-    pub(super) order: Vec<String>,
-    pub(super) services: BTreeMap<String, Service>,
-    pub(super) images: BTreeSet<String>,
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Stack {
+    pub name: String,
+    pub file: String,
+    pub database: Option<String>,
+    pub secrets: BTreeSet<String>,
+    pub private: BTreeMap<String, String>,
+    pub version: String,
+    pub order: Vec<String>,
+    pub services: BTreeMap<String, Service>,
+    pub images: BTreeSet<String>,
     // Components write a whole `Service` to the nodes, where a new field would be a change. So these
     // are here, by the service's name.
-    pub(super) servers: BTreeMap<String, DatabaseServer>,
-    pub(super) dependencies: BTreeMap<String, BTreeSet<String>>,
+    pub servers: BTreeMap<String, DatabaseServer>,
+    pub dependencies: BTreeMap<String, BTreeSet<String>>,
     /// Which of a service's `labels` come from `deploy.labels`.
-    pub(super) service_labels: BTreeMap<String, BTreeSet<String>>,
+    pub service_labels: BTreeMap<String, BTreeSet<String>>,
     /// The jobs that run after the published services.
-    pub(super) late_jobs: Vec<String>,
+    pub late_jobs: Vec<String>,
     /// Of the published and internal services.
-    pub(super) replacement: BTreeMap<String, Replacement>,
+    pub replacement: BTreeMap<String, Replacement>,
     /// By the first of the services that share the image.
-    pub(super) builds: BTreeMap<String, Build>,
+    pub builds: BTreeMap<String, Build>,
 }
 
 /// All but the first are reasons why the old container stops first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Replacement {
+pub enum Replacement {
     Beside,
     HostNetwork,
     Udp,
@@ -46,45 +47,51 @@ pub(super) enum Replacement {
     Volume,
 }
 
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Build {
-    pub(super) image: String,
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Build {
+    pub image: String,
     #[serde(flatten)]
-    pub(super) settings: BuildSettings,
+    pub settings: BuildSettings,
     /// The Dockerfile's lines, unless another repository has it.
-    pub(super) instructions: Vec<String>,
+    pub instructions: Vec<String>,
     /// Of a folder, each as `MODE DIGEST SIZE PATH`, so that a diff has one line for a file.
-    pub(super) files: Vec<String>,
-    /// Their contents, one after the other, in Base64.
+    pub files: Vec<String>,
+    /// Their contents, one after the other, in Base64. Only the JSON keeps them.
     pub(super) data: String,
 }
 
-#[derive(Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) struct BuildSettings {
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct BuildSettings {
     #[serde(skip)]
     pub(super) folder: Option<String>,
-    pub(super) git: Option<PinnedCommit>,
-    pub(super) dockerfile: String,
+    pub git: Option<PinnedCommit>,
+    pub dockerfile: String,
     #[serde(skip)]
     pub(super) dockerfile_inline: Option<String>,
-    pub(super) target: Option<String>,
-    pub(super) args: BTreeMap<String, String>,
-    pub(super) labels: BTreeMap<String, String>,
-    pub(super) secrets: BTreeMap<String, Interpolated>,
-    pub(super) network: Option<String>,
-    pub(super) extra_hosts: Vec<ExtraHost>,
-    pub(super) no_cache: bool,
-    pub(super) pull: bool,
+    pub target: Option<String>,
+    pub args: BTreeMap<String, String>,
+    pub labels: BTreeMap<String, String>,
+    pub secrets: BTreeMap<String, Interpolated>,
+    pub network: Option<String>,
+    pub extra_hosts: Vec<ExtraHost>,
+    pub no_cache: bool,
+    pub pull: bool,
 }
 
-#[derive(Debug, PartialEq, Eq, Serialize)]
-pub(super) struct PinnedCommit {
-    pub(super) url: String,
-    pub(super) commit: String,
-    pub(super) folder: String,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct PinnedCommit {
+    pub url: String,
+    pub commit: String,
+    pub folder: String,
 }
 
 impl Stack {
+    /// The build that makes a service's image. `None` for an image that is pulled.
+    pub fn build_of(&self, service: &Service) -> Option<&Build> {
+        let mut builds = self.builds.values();
+        builds.find(|build| build.image == service.image)
+    }
+
     pub(super) fn databases(&self) -> impl Iterator<Item = (&Service, &DatabaseServer)> {
         self.servers
             .iter()
@@ -94,7 +101,7 @@ impl Stack {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum ServiceKind {
+pub enum ServiceKind {
     Published,
     #[default]
     Internal,
@@ -102,54 +109,54 @@ pub(super) enum ServiceKind {
     Scheduled,
 }
 
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Service {
-    pub(super) name: At<String>,
-    pub(super) kind: ServiceKind,
-    pub(super) nodes: Vec<NodeName>,
-    pub(super) pinned: bool,
-    pub(super) replicas: At<u64>,
-    pub(super) global: At<bool>,
-    pub(super) schedule: Option<At<String>>,
-    pub(super) wait_healthy: bool,
-    pub(super) image: String,
-    pub(super) entrypoint: Option<Vec<Interpolated>>,
-    pub(super) command: Option<Vec<Interpolated>>,
-    pub(super) environment: BTreeMap<String, Interpolated>,
-    pub(super) labels: BTreeMap<String, Interpolated>,
-    pub(super) user: Option<String>,
-    pub(super) working_dir: Option<String>,
-    pub(super) hostname: Option<String>,
-    pub(super) stop_signal: Option<String>,
-    pub(super) init: Option<bool>,
-    pub(super) read_only: Option<bool>,
-    pub(super) tty: Option<bool>,
-    pub(super) stdin_open: Option<bool>,
-    pub(super) stop_grace_period: Option<u64>,
-    pub(super) group_add: Vec<String>,
-    pub(super) cap_add: Vec<String>,
-    pub(super) cap_drop: Vec<String>,
-    pub(super) sysctls: BTreeMap<String, String>,
-    pub(super) ulimits: Vec<Ulimit>,
-    pub(super) dns: Vec<String>,
-    pub(super) dns_search: Vec<String>,
-    pub(super) dns_opt: Vec<String>,
-    pub(super) extra_hosts: Vec<ExtraHost>,
-    pub(super) no_new_privileges: bool,
-    pub(super) logging: Option<Logging>,
-    pub(super) healthcheck: Option<Healthcheck>,
-    pub(super) limits: Resources,
-    pub(super) reservations: Resources,
-    pub(super) ports: Vec<At<PublishedPort>>,
-    pub(super) networks: Vec<Attachment>,
-    pub(super) mounts: Vec<Mount>,
-    pub(super) files: Vec<MountedFile>,
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Service {
+    pub name: At<String>,
+    pub kind: ServiceKind,
+    pub nodes: Vec<NodeName>,
+    pub pinned: bool,
+    pub replicas: At<u64>,
+    pub global: At<bool>,
+    pub schedule: Option<At<String>>,
+    pub wait_healthy: bool,
+    pub image: String,
+    pub entrypoint: Option<Vec<Interpolated>>,
+    pub command: Option<Vec<Interpolated>>,
+    pub environment: BTreeMap<String, Interpolated>,
+    pub labels: BTreeMap<String, Interpolated>,
+    pub user: Option<String>,
+    pub working_dir: Option<String>,
+    pub hostname: Option<String>,
+    pub stop_signal: Option<String>,
+    pub init: Option<bool>,
+    pub read_only: Option<bool>,
+    pub tty: Option<bool>,
+    pub stdin_open: Option<bool>,
+    pub stop_grace_period: Option<u64>,
+    pub group_add: Vec<String>,
+    pub cap_add: Vec<String>,
+    pub cap_drop: Vec<String>,
+    pub sysctls: BTreeMap<String, String>,
+    pub ulimits: Vec<Ulimit>,
+    pub dns: Vec<String>,
+    pub dns_search: Vec<String>,
+    pub dns_opt: Vec<String>,
+    pub extra_hosts: Vec<ExtraHost>,
+    pub no_new_privileges: bool,
+    pub logging: Option<Logging>,
+    pub healthcheck: Option<Healthcheck>,
+    pub limits: Resources,
+    pub reservations: Resources,
+    pub ports: Vec<At<PublishedPort>>,
+    pub networks: Vec<Attachment>,
+    pub mounts: Vec<Mount>,
+    pub files: Vec<MountedFile>,
     #[serde(skip)]
     pub(super) wishes: Wishes,
 }
 
 /// What a service says that only the whole stack can settle.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Wishes {
     pub(super) dependencies: Vec<At<Dependency>>,
     /// Other services, each with a further name for it.
@@ -164,7 +171,7 @@ pub(super) struct Wishes {
     pub(super) has_unread_mount: bool,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Dependency {
     pub(super) service: String,
     pub(super) condition: Condition,
@@ -188,14 +195,14 @@ pub(super) enum Restart {
     Job,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Constraint {
     On(String),
     NotOn(String),
 }
 
 /// A volume or folder of which each node has a different one.
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LocalData {
     pub(super) source: String,
     pub(super) writable: bool,
@@ -205,6 +212,17 @@ impl Service {
     /// The node that a hint proposes.
     pub(super) fn first_node(&self) -> &str {
         self.nodes.first().map_or("NODE", NodeName::as_str)
+    }
+
+    /// The node of a service that can run on no other.
+    pub fn only_node(&self) -> Option<&NodeName> {
+        self.nodes.first().filter(|_| self.nodes.len() == 1)
+    }
+
+    /// The paths at which its writes outlast the container.
+    pub fn persistent_paths(&self) -> Vec<&str> {
+        let mounts = self.mounts.iter().filter(|mount| mount.keeps_writes());
+        mounts.map(|mount| mount.target.as_str()).collect()
     }
 
     pub(super) fn has_host_network(&self) -> bool {
@@ -217,7 +235,7 @@ impl Service {
         lists.flatten()
     }
 
-    pub(super) fn texts(&self) -> impl Iterator<Item = &Interpolated> {
+    pub fn texts(&self) -> impl Iterator<Item = &Interpolated> {
         self.arguments()
             .chain(self.environment.values())
             .chain(self.labels.values())
@@ -225,60 +243,60 @@ impl Service {
     }
 }
 
-#[derive(Debug, Serialize)]
-pub(super) struct Ulimit {
-    pub(super) name: String,
-    pub(super) soft: i64,
-    pub(super) hard: i64,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Ulimit {
+    pub name: String,
+    pub soft: i64,
+    pub hard: i64,
 }
 
-#[derive(Debug, PartialEq, Eq, Serialize)]
-pub(super) struct ExtraHost {
-    pub(super) host: String,
-    pub(super) address: String,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct ExtraHost {
+    pub host: String,
+    pub address: String,
 }
 
-#[derive(Debug, Serialize)]
-pub(super) struct Logging {
-    pub(super) driver: Option<String>,
-    pub(super) options: BTreeMap<String, String>,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Logging {
+    pub driver: Option<String>,
+    pub options: BTreeMap<String, String>,
 }
 
-#[derive(Debug, Serialize)]
-pub(super) struct Healthcheck {
-    pub(super) test: Option<Vec<Interpolated>>,
-    pub(super) interval: Option<u64>,
-    pub(super) timeout: Option<u64>,
-    pub(super) start_period: Option<u64>,
-    pub(super) retries: Option<u64>,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Healthcheck {
+    pub test: Option<Vec<Interpolated>>,
+    pub interval: Option<u64>,
+    pub timeout: Option<u64>,
+    pub start_period: Option<u64>,
+    pub retries: Option<u64>,
 }
 
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Resources {
-    pub(super) memory: Option<u64>,
-    pub(super) cpus: Option<u64>,
-    pub(super) pids: Option<u64>,
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Resources {
+    pub memory: Option<u64>,
+    pub cpus: Option<u64>,
+    pub pids: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub(super) struct PublishedPort {
-    pub(super) published: u16,
-    pub(super) target: u16,
-    pub(super) protocol: &'static str,
+pub struct PublishedPort {
+    pub published: u16,
+    pub target: u16,
+    pub protocol: &'static str,
 }
 
-#[derive(Debug, Clone, Serialize)]
-pub(super) struct Attachment {
-    pub(super) name: String,
-    pub(super) aliases: BTreeSet<String>,
-    pub(super) internal: bool,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Attachment {
+    pub name: String,
+    pub aliases: BTreeSet<String>,
+    pub internal: bool,
 }
 
-#[derive(Debug, Serialize)]
-pub(super) struct Mount {
-    pub(super) target: String,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Mount {
+    pub target: String,
     #[serde(flatten)]
-    pub(super) storage: Storage,
+    pub storage: Storage,
     /// The source as the file has it.
     #[serde(skip)]
     pub(super) written: At<String>,
@@ -288,20 +306,45 @@ pub(super) const NETWORK_FILE_SYSTEMS: [&str; 6] =
     ["nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs"];
 
 impl Mount {
-    /// Whether the next container finds what this one wrote.
-    pub(super) fn keeps_writes(&self) -> bool {
+    /// A volume's name or a node's path. It is empty for an anonymous volume and a tmpfs.
+    pub fn source(&self) -> &str {
         match &self.storage {
-            Storage::Volume {
-                source, read_only, ..
-            } => !read_only && !source.is_empty() && !self.has_type(&["tmpfs"]),
-            Storage::Shared { read_only, .. } | Storage::Bind { read_only, .. } => !read_only,
+            Storage::Volume { source, .. }
+            | Storage::Shared { source, .. }
+            | Storage::Bind { source, .. } => source,
+            Storage::Tmpfs { .. } => "",
+        }
+    }
+
+    pub fn is_read_only(&self) -> bool {
+        match self.storage {
+            Storage::Volume { read_only, .. }
+            | Storage::Shared { read_only, .. }
+            | Storage::Bind { read_only, .. } => read_only,
             Storage::Tmpfs { .. } => false,
         }
     }
 
+    pub fn is_shared(&self) -> bool {
+        matches!(self.storage, Storage::Shared { .. })
+    }
+
+    /// An entry of a volume's `driver_opts`.
+    pub fn option(&self, name: &str) -> Option<&str> {
+        match &self.storage {
+            Storage::Volume { options, .. } => options.get(name).map(String::as_str),
+            _ => None,
+        }
+    }
+
+    /// Whether the next container finds what this one wrote.
+    pub fn keeps_writes(&self) -> bool {
+        !self.is_read_only() && !self.source().is_empty() && !self.has_type(&["tmpfs"])
+    }
+
     /// Whether all nodes see the same files.
-    pub(super) fn is_remote(&self) -> bool {
-        matches!(self.storage, Storage::Shared { .. }) || self.has_type(&NETWORK_FILE_SYSTEMS)
+    pub fn is_remote(&self) -> bool {
+        self.is_shared() || self.has_type(&NETWORK_FILE_SYSTEMS)
     }
 
     fn has_type(&self, types: &[&str]) -> bool {
@@ -318,9 +361,9 @@ impl Mount {
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
-pub(super) enum Storage {
+pub enum Storage {
     Volume {
         source: String,
         read_only: bool,
@@ -344,13 +387,13 @@ pub(super) enum Storage {
     },
 }
 
-#[derive(Debug, Clone, Serialize)]
-pub(super) struct MountedFile {
-    pub(super) target: String,
-    pub(super) text: Option<Interpolated>,
-    pub(super) base64: Option<String>,
-    pub(super) mode: u32,
-    pub(super) uid: String,
-    pub(super) gid: String,
-    pub(super) secret: bool,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct MountedFile {
+    pub target: String,
+    pub text: Option<Interpolated>,
+    pub base64: Option<String>,
+    pub mode: u32,
+    pub uid: String,
+    pub gid: String,
+    pub secret: bool,
 }

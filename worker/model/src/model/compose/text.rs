@@ -5,7 +5,7 @@ use serde::Serialize;
 /// `${name}` stands for a secret or a private value and `$$` for a dollar sign; no other `$` occurs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
-pub(super) struct Interpolated(pub(super) String);
+pub struct Interpolated(pub(super) String);
 
 /// How the names of private values begin. No secret has a slash in its name.
 pub(super) const PRIVATE: &str = "private/";
@@ -16,6 +16,10 @@ pub(super) enum Piece<'a> {
 }
 
 impl Interpolated {
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
     pub(super) fn literal(text: &str) -> Self {
         Self(text.replace('$', "$$"))
     }
@@ -42,7 +46,7 @@ impl Interpolated {
         })
     }
 
-    pub(super) fn references(&self) -> impl Iterator<Item = &str> {
+    pub fn references(&self) -> impl Iterator<Item = &str> {
         self.pieces().filter_map(|piece| match piece {
             Piece::Reference(name) => Some(name),
             Piece::Literal(_) => None,

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::HostName;
+use windlass_model::model::stack::{ServiceKind, Stack};
 use windlass_model::model::{
-    Defined, DefinedExt as _, DefinedForwardExt as _, DefinedNodeExt as _, Model, Site, Zone,
-    edge_networks, zone_of,
+    Defined, DefinedExt as _, DefinedForwardExt as _, DefinedNodeExt as _, Model,
+    ModelStacksExt as _, Site, Zone, edge_networks, zone_of,
 };
 use windlass_render::component::{Components, Folder, FolderExt as _};
 
@@ -95,10 +95,10 @@ impl SinglePoint {
                 .or_else(|| listeners.and(Some(SoleDependency::Edge)));
             found.push((DrillSubject::Forward(name.to_string()), reason));
         }
-        for (name, stack) in stacks(model) {
+        for stack in model.stacks() {
             found.push((
-                DrillSubject::Application(name.to_owned()),
-                loss.stack((name, stack), components),
+                DrillSubject::Application(stack.name.clone()),
+                loss.stack(stack, components),
             ));
         }
         for folder in components.iter() {
@@ -210,12 +210,13 @@ impl<'a> NodeLoss<'a> {
     }
 
     fn floating(&self, subject: &DrillSubject) -> Option<Vec<String>> {
-        let stack = |name: &str| Some(&**self.model.definitions.get("stacks")?.get(name)?);
         match subject {
-            DrillSubject::Application(name) => Some(floating::on(stack(name)?, self.node)),
+            DrillSubject::Application(name) => {
+                Some(floating::on(self.model.stack(name)?, self.node))
+            }
             DrillSubject::Site(name) => {
                 let site = self.model.sites.get(name.as_str())?;
-                let stack = stack(site.further().stack.as_deref()?)?;
+                let stack = self.model.stack(site.further().stack.as_deref()?)?;
                 let (mut services, needed) = (
                     floating::on(stack, self.node),
                     floating::behind_sites(stack),
@@ -273,7 +274,11 @@ impl<'a> NodeLoss<'a> {
 
     fn site(&self, site: &Defined<Site>, components: &Components) -> Option<SoleDependency> {
         let model = self.model;
-        let stack = stacks(model).find(|(name, _)| site.further().stack.as_deref() == Some(*name));
+        let stack = site
+            .further()
+            .stack
+            .as_deref()
+            .and_then(|name| model.stack(name));
         let edges = with_role(model, model.cluster.edge.role.as_str());
         self.takes(&model.instances(site))
             .or_else(|| self.stack(stack?, components))
@@ -294,21 +299,14 @@ impl<'a> NodeLoss<'a> {
     }
 
     /// A stack needs each service that runs all the time, and its database.
-    fn stack(
-        &self,
-        (name, stack): (&str, &Value),
-        components: &Components,
-    ) -> Option<SoleDependency> {
-        let pinned = stack["services"]
-            .as_object()?
+    fn stack(&self, stack: &Stack, components: &Components) -> Option<SoleDependency> {
+        let pinned = stack
+            .services
             .values()
-            .filter(|service| service["kind"] == "published" || service["kind"] == "internal")
-            .find_map(|service| {
-                let nodes: Vec<NodeName> = serde_json::from_value(service["nodes"].clone()).ok()?;
-                self.takes(&Vec::from_iter(&nodes))
-            });
+            .filter(|it| matches!(it.kind, ServiceKind::Published | ServiceKind::Internal))
+            .find_map(|service| self.takes(&Vec::from_iter(&service.nodes)));
         pinned.or_else(|| {
-            let database = components.get(databases::service_of(self.model, name)?)?;
+            let database = components.get(databases::service_of(self.model, &stack.name)?)?;
             self.service(database, components)
                 .and(Some(SoleDependency::Database))
         })
@@ -318,9 +316,4 @@ impl<'a> NodeLoss<'a> {
 pub(super) fn with_role<'a>(model: &'a Model, role: &str) -> Vec<&'a NodeName> {
     let nodes = model.in_order().filter(|(_, node)| node.has_role(role));
     nodes.map(|(name, _)| name).collect()
-}
-
-fn stacks(model: &Model) -> impl Iterator<Item = (&str, &Value)> {
-    let stacks = model.definitions.get("stacks").into_iter().flatten();
-    stacks.map(|(name, stack)| (name.as_str(), &**stack))
 }

@@ -20,7 +20,7 @@ use windlass_engine::releases::{
     AppChange, PlannedTurns, ReleaseState, RollCause, RollChoice, TrialVerdict,
 };
 use windlass_model::ids::{ClusterName, Digest, NodeName};
-use windlass_model::model::Model;
+use windlass_model::model::{Model, ModelStacksExt as _};
 
 use super::reading::ReleaseReading;
 use super::seen::{RollStamp, SeenReleases};
@@ -215,8 +215,7 @@ pub(crate) fn cause_of(event: &Event) -> RollCause {
 }
 
 fn has_stacks(model: &Model) -> bool {
-    let stacks = model.definitions.get("stacks");
-    stacks.is_some_and(|stacks| !stacks.is_empty())
+    model.stacks().next().is_some()
 }
 
 async fn first_answers(nodes: &impl NodeWriter, model: &Model) -> Observed {

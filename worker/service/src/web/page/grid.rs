@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use windlass_model::ids::NodeName;
+use windlass_model::model::ModelStacksExt as _;
 use windlass_report::health::{
     AvailabilitySlot, GridCell, HealthState, SiteStatus, rounded_duration, value_summaries,
 };
@@ -69,7 +70,7 @@ pub(super) fn applications(view: &PageView, traffic: &BTreeMap<String, Value>) -
         return Vec::new();
     };
     let is_stale = health.is_stale(&known.now);
-    let stacks = health.facts.topology.model.definitions.get("stacks");
+    let model = &health.facts.topology.model;
     let mut rows = Vec::from_iter(known.details.applications.rows());
     rows.sort_by_key(|(_, row)| row.values().map(|state| state.health).min());
     let rows = rows.into_iter().take(MOST_ROWS).map(|(name, row)| {
@@ -90,8 +91,7 @@ pub(super) fn applications(view: &PageView, traffic: &BTreeMap<String, Value>) -
             .next()
             .map(|_| logs::path(view, name));
         let code = known.details.code.get(name).map(Text::plain);
-        let is_stack = stacks.is_some_and(|all| all.keys().any(|stack| stack.as_str() == name));
-        let releases = is_stack.then(|| releases::path(view, name));
+        let releases = model.stack(name).map(|_| releases::path(view, name));
         let lines = Vec::from_iter(lines);
         json!({
             "name": name,

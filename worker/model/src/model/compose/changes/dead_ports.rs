@@ -2,18 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use super::view::{StackView, services};
+use super::deployed::services;
 use crate::codes::definitions::FORWARD_TARGET;
 use crate::finding::Finding;
 use crate::model::Model;
+use crate::model::compose::stack::Stack;
 
 /// The stack for each node, protocol and port.
-fn published(stacks: &[StackView]) -> BTreeMap<(&str, &str, u16), &str> {
+fn published<'a>(stacks: &[&'a Stack]) -> BTreeMap<(&'a str, &'a str, u16), &'a str> {
     let mut all = BTreeMap::new();
     for deployed in services(stacks) {
         for port in &deployed.service.ports {
             for node in &deployed.service.nodes {
-                let key = (node.as_str(), port.protocol.as_str(), port.published);
+                let key = (node.as_str(), port.protocol, port.published);
                 all.insert(key, deployed.stack.name.as_str());
             }
         }
@@ -21,7 +22,7 @@ fn published(stacks: &[StackView]) -> BTreeMap<(&str, &str, u16), &str> {
     all
 }
 
-pub(super) fn findings(model: &Model, old: &[StackView], new: &[StackView]) -> Vec<Finding> {
+pub(super) fn findings(model: &Model, old: &[&Stack], new: &[&Stack]) -> Vec<Finding> {
     let (before, after) = (published(old), published(new));
     let forwards = model.forwards.values();
     let to_nodes = forwards.filter(|forward| forward.further.stack.is_none());

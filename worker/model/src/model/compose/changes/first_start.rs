@@ -1,10 +1,12 @@
 //! Warns of changes to variables that a database image reads only when it creates its files. The
 //! application would use the new value, and the database keep the old one.
 
-use super::view::Deployed;
+use super::deployed::Deployed;
 use crate::codes::plan::FIRST_START_ONLY;
 use crate::finding::Finding;
-use crate::model::compose::keys;
+use crate::model::compose::stack::DatabaseEngine::{
+    self, Elasticsearch, Influxdb, Mariadb, Mongo, Mssql, Mysql, Neo4j, Postgres,
+};
 use crate::model::compose::text::{Interpolated, Piece};
 use crate::snapshot::Snapshot;
 use crate::yaml::as_tree;
@@ -20,33 +22,33 @@ enum Setting {
 
 /// Engines, and the variables for one setting, the preferred one first. Each also has a `_FILE` form.
 #[rustfmt::skip]
-const VARIABLES: &[(&str, Setting, &str)] = &[
-    ("postgres", Setting::Password, "POSTGRES_PASSWORD POSTGRESQL_PASSWORD"),
-    ("postgres", Setting::RootPassword, "POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD"),
-    ("postgres", Setting::User, "POSTGRES_USER POSTGRESQL_USERNAME"),
-    ("postgres", Setting::Database, "POSTGRES_DB POSTGRESQL_DATABASE"),
-    ("postgres", Setting::Options, "POSTGRES_INITDB_ARGS"),
-    ("postgres", Setting::Options, "POSTGRES_INITDB_WALDIR"),
-    ("postgres", Setting::Options, "POSTGRES_HOST_AUTH_METHOD"),
-    ("mariadb mysql", Setting::Password, "MARIADB_PASSWORD MYSQL_PASSWORD"),
-    ("mariadb mysql", Setting::RootPassword, "MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD"),
-    ("mariadb mysql", Setting::User, "MARIADB_USER MYSQL_USER"),
-    ("mariadb mysql", Setting::Database, "MARIADB_DATABASE MYSQL_DATABASE"),
-    ("mariadb mysql", Setting::Options, "MARIADB_ROOT_HOST MYSQL_ROOT_HOST"),
-    ("mariadb", Setting::Options, "MARIADB_PASSWORD_HASH"),
-    ("mariadb", Setting::Options, "MARIADB_ROOT_PASSWORD_HASH"),
-    ("mongo", Setting::Password, "MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD"),
-    ("mongo", Setting::User, "MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER"),
-    ("mongo", Setting::Database, "MONGO_INITDB_DATABASE MONGODB_DATABASE"),
-    ("mongo", Setting::Options, "MONGODB_USERNAME"),
-    ("mongo", Setting::Options, "MONGODB_PASSWORD"),
-    ("influxdb", Setting::Password, "DOCKER_INFLUXDB_INIT_PASSWORD INFLUXDB_ADMIN_PASSWORD"),
-    ("influxdb", Setting::User, "DOCKER_INFLUXDB_INIT_USERNAME INFLUXDB_ADMIN_USER"),
-    ("influxdb", Setting::Database, "DOCKER_INFLUXDB_INIT_BUCKET INFLUXDB_DB"),
-    ("influxdb", Setting::Options, "DOCKER_INFLUXDB_INIT_ADMIN_TOKEN"),
-    ("elasticsearch", Setting::Password, "OPENSEARCH_INITIAL_ADMIN_PASSWORD"),
-    ("neo4j", Setting::Password, "NEO4J_AUTH"),
-    ("mssql", Setting::Password, "MSSQL_SA_PASSWORD SA_PASSWORD"),
+const VARIABLES: &[(&[DatabaseEngine], Setting, &str)] = &[
+    (&[Postgres], Setting::Password, "POSTGRES_PASSWORD POSTGRESQL_PASSWORD"),
+    (&[Postgres], Setting::RootPassword, "POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD"),
+    (&[Postgres], Setting::User, "POSTGRES_USER POSTGRESQL_USERNAME"),
+    (&[Postgres], Setting::Database, "POSTGRES_DB POSTGRESQL_DATABASE"),
+    (&[Postgres], Setting::Options, "POSTGRES_INITDB_ARGS"),
+    (&[Postgres], Setting::Options, "POSTGRES_INITDB_WALDIR"),
+    (&[Postgres], Setting::Options, "POSTGRES_HOST_AUTH_METHOD"),
+    (&[Mariadb, Mysql], Setting::Password, "MARIADB_PASSWORD MYSQL_PASSWORD"),
+    (&[Mariadb, Mysql], Setting::RootPassword, "MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD"),
+    (&[Mariadb, Mysql], Setting::User, "MARIADB_USER MYSQL_USER"),
+    (&[Mariadb, Mysql], Setting::Database, "MARIADB_DATABASE MYSQL_DATABASE"),
+    (&[Mariadb, Mysql], Setting::Options, "MARIADB_ROOT_HOST MYSQL_ROOT_HOST"),
+    (&[Mariadb], Setting::Options, "MARIADB_PASSWORD_HASH"),
+    (&[Mariadb], Setting::Options, "MARIADB_ROOT_PASSWORD_HASH"),
+    (&[Mongo], Setting::Password, "MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD"),
+    (&[Mongo], Setting::User, "MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER"),
+    (&[Mongo], Setting::Database, "MONGO_INITDB_DATABASE MONGODB_DATABASE"),
+    (&[Mongo], Setting::Options, "MONGODB_USERNAME"),
+    (&[Mongo], Setting::Options, "MONGODB_PASSWORD"),
+    (&[Influxdb], Setting::Password, "DOCKER_INFLUXDB_INIT_PASSWORD INFLUXDB_ADMIN_PASSWORD"),
+    (&[Influxdb], Setting::User, "DOCKER_INFLUXDB_INIT_USERNAME INFLUXDB_ADMIN_USER"),
+    (&[Influxdb], Setting::Database, "DOCKER_INFLUXDB_INIT_BUCKET INFLUXDB_DB"),
+    (&[Influxdb], Setting::Options, "DOCKER_INFLUXDB_INIT_ADMIN_TOKEN"),
+    (&[Elasticsearch], Setting::Password, "OPENSEARCH_INITIAL_ADMIN_PASSWORD"),
+    (&[Neo4j], Setting::Password, "NEO4J_AUTH"),
+    (&[Mssql], Setting::Password, "MSSQL_SA_PASSWORD SA_PASSWORD"),
 ];
 
 struct Assignment {
@@ -72,9 +74,12 @@ fn assignment(deployed: Deployed<'_>, names: &str) -> Option<Assignment> {
         .split(' ')
         .flat_map(|name| [name.to_owned(), format!("{name}_FILE")])
         .find_map(|name| service.environment.get_key_value(&name))?;
-    let file = service.files.iter().find(|file| file.target == *written);
+    let file = service
+        .files
+        .iter()
+        .find(|file| file.target == written.as_str());
     let content = file.and_then(|file| file.text.as_ref());
-    let text = Interpolated(content.unwrap_or(written).clone());
+    let text = content.unwrap_or(written);
     let pieces = text.pieces().map(|piece| match piece {
         Piece::Literal(literal) => Interpolated::literal(literal).0,
         Piece::Reference(name) => match deployed.stack.private.get(name) {
@@ -89,19 +94,23 @@ fn assignment(deployed: Deployed<'_>, names: &str) -> Option<Assignment> {
     })
 }
 
-fn settings(engine: &str) -> impl Iterator<Item = (Setting, &'static str)> {
+fn settings(engine: DatabaseEngine) -> impl Iterator<Item = (Setting, &'static str)> {
     let rows = VARIABLES.iter();
-    rows.filter(move |(engines, ..)| keys::has(engines, engine))
+    rows.filter(move |(engines, ..)| engines.contains(&engine))
         .map(|(_, setting, names)| (*setting, *names))
 }
 
-fn user(deployed: Deployed<'_>, engine: &str) -> Option<Assignment> {
+fn user(deployed: Deployed<'_>, engine: DatabaseEngine) -> Option<Assignment> {
     let (_, names) = settings(engine).find(|(setting, _)| *setting == Setting::User)?;
     assignment(deployed, names)
 }
 
-fn default_value(deployed: Deployed<'_>, engine: &str, setting: Setting) -> Option<Interpolated> {
-    let follows_user = engine == "postgres" && matches!(setting, Setting::User | Setting::Database);
+fn default_value(
+    deployed: Deployed<'_>,
+    engine: DatabaseEngine,
+    setting: Setting,
+) -> Option<Interpolated> {
+    let follows_user = engine == Postgres && matches!(setting, Setting::User | Setting::Database);
     follows_user.then(|| {
         user(deployed, engine).map_or_else(|| Interpolated::literal("postgres"), |user| user.value)
     })
@@ -109,12 +118,12 @@ fn default_value(deployed: Deployed<'_>, engine: &str, setting: Setting) -> Opti
 
 /// The secrets in the passwords of a PostgreSQL, MariaDB or MySQL server.
 pub(super) fn passwords(deployed: Deployed<'_>) -> Vec<String> {
-    let engine = deployed
-        .server()
-        .map_or("", |server| server.engine.as_str());
+    let Some(engine) = deployed.server().map(|server| server.engine) else {
+        return Vec::new();
+    };
     let mut secrets = Vec::new();
     for (setting, names) in settings(engine) {
-        if matches!(engine, "postgres" | "mariadb" | "mysql")
+        if matches!(engine, Postgres | Mariadb | Mysql)
             && matches!(setting, Setting::Password | Setting::RootPassword)
             && let Some(password) = assignment(deployed, names)
         {
@@ -128,7 +137,7 @@ pub(super) fn passwords(deployed: Deployed<'_>) -> Vec<String> {
 pub(super) fn findings(
     old: Deployed<'_>,
     new: Deployed<'_>,
-    engine: &str,
+    engine: DatabaseEngine,
     snapshot: &Snapshot,
     is_replaced: &dyn Fn(&str) -> bool,
 ) -> Vec<(String, Finding)> {
@@ -168,7 +177,7 @@ pub(super) fn findings(
 }
 
 /// Copies of the component with the task `accept` change passwords in the roll.
-fn with_occasion(steps: &str, engine: &str, snapshot: &Snapshot) -> String {
+fn with_occasion(steps: &str, engine: DatabaseEngine, snapshot: &Snapshot) -> String {
     const FILE: &str = "components/stacks/component.yaml";
     let component = snapshot
         .file(FILE)
@@ -176,7 +185,7 @@ fn with_occasion(steps: &str, engine: &str, snapshot: &Snapshot) -> String {
     let task = component
         .as_ref()
         .and_then(|component| component.get("tasks")?.get("accept"));
-    if task.is_none() || engine == "mongo" {
+    if task.is_none() || engine == Mongo {
         return format!("just before you push, {steps}");
     }
     format!(
@@ -187,7 +196,7 @@ fn with_occasion(steps: &str, engine: &str, snapshot: &Snapshot) -> String {
 /// `password` is the one that the running container has.
 fn password_steps(
     running: Deployed<'_>,
-    engine: &str,
+    engine: DatabaseEngine,
     setting: Setting,
     password: &Assignment,
     new_value: &Interpolated,
@@ -197,25 +206,30 @@ fn password_steps(
         Setting::RootPassword => None,
         Setting::User | Setting::Database | Setting::Options => return None,
     };
-    let superuser = if engine == "postgres" {
+    let superuser = if engine == Postgres {
         "postgres"
     } else {
         "root"
     };
     let (user, password) = (named.as_deref().unwrap_or(superuser), password.in_shell());
-    let mysql = format!("MYSQL_PWD={password} {engine} -u {user}");
+    let program = if engine == Mariadb {
+        "mariadb"
+    } else {
+        "mysql"
+    };
+    let mysql = format!("MYSQL_PWD={password} {program} -u {user}");
     let (client, statement) = match (engine, setting) {
-        ("postgres", _) => (
+        (Postgres, _) => (
             format!("PGPASSWORD={password} psql -U {user} postgres"),
             "\\password",
         ),
-        ("mariadb" | "mysql", Setting::RootPassword) => (
+        (Mariadb | Mysql, Setting::RootPassword) => (
             mysql,
             "ALTER USER IF EXISTS root@localhost IDENTIFIED BY 'NEW', root@'%' IDENTIFIED BY 'NEW';",
         ),
-        ("mariadb", _) => (mysql, "SET PASSWORD = PASSWORD('NEW');"),
-        ("mysql", _) => (mysql, "SET PASSWORD = 'NEW';"),
-        ("mongo", _) => (
+        (Mariadb, _) => (mysql, "SET PASSWORD = PASSWORD('NEW');"),
+        (Mysql, _) => (mysql, "SET PASSWORD = 'NEW';"),
+        (Mongo, _) => (
             format!("mongosh -u {user} admin"),
             "db.changeUserPassword('USER', 'NEW')",
         ),

@@ -4,21 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings, Location};
-use crate::model::Model;
+use crate::model::compose::stack::Stack;
+use crate::model::{Model, ModelStacksExt as _};
 use crate::snapshot::Snapshot;
 use crate::yaml::{Written, as_tree};
+use deployed::{Deployed, services};
 pub use engines::engine_changes;
 use storage::{Medium, database, medium, place_of};
-use view::{Deployed, StackView, services, stacks};
 
 mod dead_ports;
+mod deployed;
 mod engines;
 mod first_start;
 pub(super) mod old_hosts;
 mod storage;
 mod storage_text;
 mod versions;
-mod view;
 
 const MOST_FINDINGS: usize = 100;
 
@@ -29,14 +30,15 @@ pub fn stack_changes(
     snapshot: &Snapshot,
     is_replaced: &dyn Fn(&str) -> bool,
 ) -> Findings {
-    let (mut old, new) = (stacks(before), stacks(after));
+    let mut old = Vec::from_iter(before.stacks().cloned());
     let renamed = before.renamed_in(after);
     let old_services = old.iter_mut().flat_map(|stack| stack.services.values_mut());
     for node in old_services.flat_map(|service| &mut service.nodes) {
         if let Some(name) = renamed.get(node.as_str()) {
-            *node = name.to_string();
+            *node = (*name).clone();
         }
     }
+    let (old, new) = (Vec::from_iter(&old), Vec::from_iter(after.stacks()));
     let of_stacks = old.iter().filter_map(|old| {
         let new = new.iter().find(|new| new.name == old.name)?;
         let finding = storage_text::other_database(old, new)?;
@@ -65,7 +67,7 @@ pub fn stack_changes(
 
 /// The secrets that are passwords of the stacks' own database servers, which a roll can change.
 pub fn server_passwords(model: &Model) -> BTreeSet<String> {
-    let stacks = stacks(model);
+    let stacks = Vec::from_iter(model.stacks());
     services(&stacks).flat_map(first_start::passwords).collect()
 }
 
@@ -78,7 +80,7 @@ struct Successors<'a> {
 }
 
 impl<'a> Successors<'a> {
-    fn new(old: &'a [StackView], new: &'a [StackView]) -> Self {
+    fn new(old: &[&'a Stack], new: &[&'a Stack]) -> Self {
         let known: BTreeSet<_> = services(old).map(Deployed::key).collect();
         let mut added: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for service in services(new).filter(|service| !known.contains(&service.key())) {
@@ -127,7 +129,7 @@ fn changed(
         locate(
             snapshot,
             &new.stack.file,
-            &["services", &new.service.name, key, entry],
+            &["services", new.service.name.as_str(), key, entry],
         )
     };
     let mut findings = Vec::new();
@@ -152,7 +154,11 @@ fn changed(
 }
 
 fn removed(old: Deployed<'_>, used: &BTreeSet<Medium>) -> Vec<Finding> {
-    let written = old.service.mounts.iter().filter(|mount| !mount.read_only);
+    let written = old
+        .service
+        .mounts
+        .iter()
+        .filter(|mount| !mount.is_read_only());
     written
         .filter_map(|mount| place_of(old.service, &mount.target))
         .filter(|place| !used.contains(&place.medium))

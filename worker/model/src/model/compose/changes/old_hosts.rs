@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::view::{ServiceView, StackView};
 use crate::codes::definitions::STACK_REFERENCE;
 use crate::finding::{Finding, Location};
+use crate::model::compose::stack::{Service, Stack};
 use crate::model::{Model, Site};
 
 /// Parts of the names of variables in which a bare host is another server, or names stored data.
@@ -37,7 +37,7 @@ pub fn with_hosts(variable: &str, value: &str, renamed: &BTreeMap<String, String
 pub(super) fn findings(
     before: &Model,
     after: &Model,
-    stacks: &[StackView],
+    stacks: &[&Stack],
     locate: impl Fn(&str, &[&str]) -> Location,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -91,24 +91,28 @@ fn renamed_hosts(before: &Model, after: &Model, stack: &str) -> BTreeMap<String,
 
 /// The variables that name a former host, each with its right value.
 fn outdated<'s>(
-    service: &'s ServiceView,
+    service: &'s Service,
     renamed: &BTreeMap<String, String>,
 ) -> Vec<(&'s str, String)> {
     let changed = service.environment.iter().filter_map(|(name, value)| {
-        let new = with_hosts(name, value, renamed);
-        (new != *value).then_some((name.as_str(), new))
+        let new = with_hosts(name, value.as_str(), renamed);
+        (new != value.as_str()).then_some((name.as_str(), new))
     });
     changed.collect()
 }
 
-fn finding(stack: &StackView, service: &ServiceView, outdated: &[(&str, String)]) -> Finding {
+fn finding(stack: &Stack, service: &Service, outdated: &[(&str, String)]) -> Finding {
     let names = Vec::from_iter(outdated.iter().map(|(name, _)| format!("`{name}`")));
     let message = format!(
         "a host that no longer leads to the stack `{}` is still in {}",
         stack.name,
         names.join(", ")
     );
-    let mut command = format!("windlass app env {} --service {}", stack.name, service.name);
+    let mut command = format!(
+        "windlass app env {} --service {}",
+        stack.name,
+        service.name.as_str()
+    );
     for (name, value) in outdated {
         // A longer value, or one with a query, may hold a token.
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.:/,; []\"".contains(c);

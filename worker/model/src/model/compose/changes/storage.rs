@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::view::{Deployed, MountKind, MountView, ServiceView};
+use super::deployed::Deployed;
 use crate::model::compose::mounts::{DATA, is_system_path};
-use crate::model::compose::stack::NETWORK_FILE_SYSTEMS;
+use crate::model::compose::stack::{DatabaseEngine, Mount, Service, Storage};
 
 /// Storage that outlives a container.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,71 +68,67 @@ pub(super) fn below<'a>(path: &'a str, folder: &str) -> Option<&'a str> {
     (rest.is_empty() || rest.starts_with('/')).then_some(rest)
 }
 
-pub(super) fn medium(mount: &MountView) -> Option<Medium> {
-    let source = mount.source.clone();
-    let option = |name: &str| mount.options.get(name).map_or("", String::as_str);
-    match mount.kind {
-        MountKind::Tmpfs => None,
-        MountKind::Shared => Some(Medium::Shared(source)),
-        MountKind::Bind if is_system_path(&source) => None,
-        MountKind::Bind => Some(Medium::Path(source)),
-        MountKind::Volume if source.is_empty() || option("type") == "tmpfs" => None,
-        MountKind::Volume if option("o").split(',').any(|flag| flag == "bind") => Some(
+pub(super) fn medium(mount: &Mount) -> Option<Medium> {
+    let source = mount.source().to_owned();
+    let option = |name: &str| mount.option(name).unwrap_or_default();
+    match &mount.storage {
+        Storage::Tmpfs { .. } => None,
+        Storage::Shared { .. } => Some(Medium::Shared(source)),
+        Storage::Bind { .. } if is_system_path(&source) => None,
+        Storage::Bind { .. } => Some(Medium::Path(source)),
+        Storage::Volume { .. } if source.is_empty() || option("type") == "tmpfs" => None,
+        Storage::Volume { .. } if option("o").split(',').any(|flag| flag == "bind") => Some(
             Medium::Path(option("device").trim_end_matches('/').to_owned()),
         ),
-        MountKind::Volume => Some(Medium::Volume {
+        Storage::Volume {
+            driver, options, ..
+        } => Some(Medium::Volume {
             name: source,
-            driver: mount.driver.clone(),
-            options: mount.options.clone(),
+            driver: driver.clone(),
+            options: options.clone(),
         }),
     }
 }
 
-pub(super) fn mount_at<'a>(service: &'a ServiceView, path: &str) -> Option<&'a MountView> {
+pub(super) fn mount_at<'a>(service: &'a Service, path: &str) -> Option<&'a Mount> {
     let mounts = service.mounts.iter();
     mounts
         .filter(|mount| below(path, &mount.target).is_some())
         .max_by_key(|mount| mount.target.len())
 }
 
-pub(super) fn place_of(service: &ServiceView, path: &str) -> Option<DataPlace> {
+pub(super) fn place_of(service: &Service, path: &str) -> Option<DataPlace> {
     let mount = mount_at(service, path)?;
     let (medium, rest) = match (medium(mount)?, below(path, &mount.target)?) {
         (Medium::Path(folder), rest) => (Medium::Path(folder + rest), ""),
         volume => volume,
     };
-    let mut kinds = mount.driver.iter().chain(mount.options.get("type"));
-    let is_remote = matches!(medium, Medium::Shared(_))
-        || kinds.any(|kind| NETWORK_FILE_SYSTEMS.contains(&kind.as_str()));
-    let node = match &service.nodes[..] {
-        [only] if !is_remote => Some(only.clone()),
-        _ => None,
-    };
+    let node = service.only_node().filter(|_| !mount.is_remote());
     Some(DataPlace {
         medium,
         below: rest.to_owned(),
-        node,
+        node: node.map(ToString::to_string),
     })
 }
 
 /// A database server's engine, and where it has its files. An image that the owner built from a
 /// well-known one is recognised by its mount.
-pub(super) fn database(deployed: Deployed<'_>) -> Option<(&str, DataPlace)> {
+pub(super) fn database(deployed: Deployed<'_>) -> Option<(DatabaseEngine, DataPlace)> {
     let service = deployed.service;
     if let Some(server) = deployed.server() {
-        return Some((&server.engine, place_of(service, &server.data)?));
+        return Some((server.engine, place_of(service, &server.data)?));
     }
     let is_mariadb = service
         .environment
         .keys()
         .any(|name| name.starts_with("MARIADB_"));
-    let mut written = service.mounts.iter().filter(|mount| !mount.read_only);
+    let mut written = service.mounts.iter().filter(|mount| !mount.is_read_only());
     written.find_map(|mount| {
         let engine = match mount.target.as_str() {
-            "/var/lib/postgresql" | "/var/lib/postgresql/data" => "postgres",
-            "/var/lib/mysql" if is_mariadb => "mariadb",
-            "/var/lib/mysql" => "mysql",
-            "/data/db" => "mongo",
+            "/var/lib/postgresql" | "/var/lib/postgresql/data" => DatabaseEngine::Postgres,
+            "/var/lib/mysql" if is_mariadb => DatabaseEngine::Mariadb,
+            "/var/lib/mysql" => DatabaseEngine::Mysql,
+            "/data/db" => DatabaseEngine::Mongo,
             _ => return None,
         };
         Some((engine, place_of(service, &mount.target)?))
@@ -140,27 +136,25 @@ pub(super) fn database(deployed: Deployed<'_>) -> Option<(&str, DataPlace)> {
 }
 
 /// The mount with a database server's files.
-pub(super) fn database_mount(deployed: Deployed<'_>) -> Option<&MountView> {
+pub(super) fn database_mount(deployed: Deployed<'_>) -> Option<&Mount> {
     mount_at(deployed.service, &deployed.server()?.data)
 }
 
 /// A path of the node that is only read, such as a certificate.
-fn is_configuration(mount: &MountView) -> bool {
-    mount.read_only && matches!(mount.kind, MountKind::Bind) && below(&mount.source, DATA).is_none()
+fn is_configuration(mount: &Mount) -> bool {
+    mount.is_read_only()
+        && matches!(mount.storage, Storage::Bind { .. })
+        && below(mount.source(), DATA).is_none()
 }
 
-fn compare<'a>(
-    old: &ServiceView,
-    path: &'a str,
-    after: Option<DataPlace>,
-) -> Option<Detachment<'a>> {
+fn compare<'a>(old: &Service, path: &'a str, after: Option<DataPlace>) -> Option<Detachment<'a>> {
     let mount = mount_at(old, path).filter(|mount| !is_configuration(mount))?;
     let before = place_of(old, path)?;
     // A move to another node is reported for the service that writes.
     let is_kept = after.as_ref().is_some_and(|after| {
         after.medium.has_data_of(&before.medium)
             && after.below == before.below
-            && (mount.read_only || after.node == before.node)
+            && (mount.is_read_only() || after.node == before.node)
     });
     (!is_kept).then_some(Detachment {
         path,
@@ -177,13 +171,13 @@ pub(super) fn of_database<'a>(old: Deployed<'a>, new: Deployed<'a>) -> Option<De
 
 /// All that `of_database` does not cover.
 pub(super) fn of_mounts<'a>(old: Deployed<'a>, new: Deployed<'a>) -> Vec<Detachment<'a>> {
-    let has_files = |mount: &MountView| {
+    let has_files = |mount: &Mount| {
         let mut files = new.service.files.iter();
         files.any(|file| below(&file.target, &mount.target).is_some())
     };
     // A new mount within an old one hides what is there. Configuration is meant to.
     let covering = new.service.mounts.iter();
-    let covering = covering.filter(|mount| !mount.read_only && !has_files(mount));
+    let covering = covering.filter(|mount| !mount.is_read_only() && !has_files(mount));
     let mounts = old.service.mounts.iter().chain(covering);
     let mut paths: BTreeSet<&str> = mounts.map(|mount| mount.target.as_str()).collect();
     if let (Some(server), Some(_)) = (old.server(), new.server()) {

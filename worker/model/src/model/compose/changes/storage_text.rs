@@ -1,11 +1,12 @@
 //! Names the storage that a service leaves, and the edit that keeps it.
 
+use super::deployed::Deployed;
 use super::storage::{DataPlace, Detachment, Medium, below, medium, mount_at};
-use super::view::{Deployed, StackView};
 use crate::codes::plan::STORAGE_LEFT;
 use crate::finding::Finding;
 use crate::model::compose::mounts::DATA;
 use crate::model::compose::reader::short;
+use crate::model::compose::stack::{DatabaseEngine, Stack};
 use crate::snapshot::Snapshot;
 
 pub(super) fn detached(
@@ -66,7 +67,7 @@ pub(super) fn abandoned(old: Deployed<'_>, place: &DataPlace) -> Finding {
     ))
 }
 
-pub(super) fn other_database(old: &StackView, new: &StackView) -> Option<Finding> {
+pub(super) fn other_database(old: &Stack, new: &Stack) -> Option<Finding> {
     let database = old
         .database
         .as_ref()
@@ -140,7 +141,7 @@ fn keeping_edit(left: &Detachment<'_>, old: Deployed<'_>, new: Deployed<'_>) -> 
         && was.data == left.path
         && was.data != is.data
     {
-        let setting = if is.engine == "postgres" {
+        let setting = if is.engine == DatabaseEngine::Postgres {
             "`PGDATA`"
         } else {
             "the server's data folder"
@@ -148,7 +149,10 @@ fn keeping_edit(left: &Detachment<'_>, old: Deployed<'_>, new: Deployed<'_>) -> 
         edits.push(format!("set {setting} to `{}`", short(&was.data)));
     }
     if let Some(node) = &left.before.node
-        && new.service.nodes != [node.as_str()]
+        && new
+            .service
+            .only_node()
+            .is_none_or(|own| own.as_str() != node)
     {
         edits.push(format!("write `x-node: {node}`"));
     }

@@ -3,13 +3,14 @@
 
 use std::cmp::Ordering;
 
+use super::deployed::Deployed;
 use super::storage::{database_mount, place_of};
 use super::storage_text::describe;
-use super::view::Deployed;
 use crate::codes::plan::DATABASE_VERSION;
 use crate::finding::Finding;
 use crate::model::compose::image_name::ImageName;
 use crate::model::compose::reader::short;
+use crate::model::compose::stack::DatabaseEngine::{Mariadb, Mongo, Mysql, Postgres};
 
 enum ServerChange {
     Engine,
@@ -23,9 +24,9 @@ enum ServerChange {
 fn series(deployed: Deployed<'_>) -> Option<u32> {
     let server = deployed.server()?;
     let major = server.major?;
-    let counts = match server.engine.as_str() {
-        "mariadb" | "mysql" | "mongo" => true,
-        "postgres" => major < 10,
+    let counts = match server.engine {
+        Mariadb | Mysql | Mongo => true,
+        Postgres => major < 10,
         _ => false,
     };
     let tag = ImageName::parse(&deployed.service.image)
@@ -56,7 +57,7 @@ pub(super) fn finding(old: Deployed<'_>, new: Deployed<'_>) -> Option<Finding> {
     let place = place_of(old.service, &database_mount(old)?.target)?;
     let mut mounts = new.service.mounts.iter();
     mounts.find(|mount| place_of(new.service, &mount.target).as_ref() == Some(&place))?;
-    let converts = new.server()?.engine != "postgres" || new.image_name() == "pgautoupgrade";
+    let converts = new.server()?.engine != Postgres || new.image_name() == "pgautoupgrade";
     let what = match change {
         ServerChange::Engine => "gets another database engine",
         ServerChange::Upgrade => "gets a newer major version",
