@@ -16,8 +16,9 @@ use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_service::config::NotifyConfig;
 use windlass_service::notify::attempt::{SendOptions, SendRetry};
 use windlass_service::notify::committed::{self, FILE};
+use windlass_service::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use windlass_service::notify::notification::Notification;
-use windlass_service::notify::targets::TargetConfigExt as _;
+use windlass_service::notify::targets::{TargetConfigExt as _, keys_of};
 use windlass_service::notify::{address, heartbeat};
 
 use crate::checkout::Checkout;
@@ -41,11 +42,16 @@ pub struct NewNotifyTarget {
 }
 
 impl NewNotifyTarget {
+    fn declared_keys(&self) -> TargetKeys {
+        keys_of(&self.kind).unwrap_or(heartbeat::KEYS)
+    }
+
     /// The keys that are committed unencrypted.
     fn plain_keys(&self) -> Result<Map<String, Value>> {
         let mut keys = Map::new();
-        if self.kind == "ntfy" {
-            keys.insert("url".to_owned(), "https://ntfy.sh".into());
+        let declared = self.declared_keys();
+        if let TargetUrl::ServerOr(default) = declared.url {
+            keys.insert("url".to_owned(), default.into());
         }
         for setting in &self.settings {
             let pair = setting
@@ -53,10 +59,7 @@ impl NewNotifyTarget {
                 .filter(|(key, _)| !key.contains([':', '/']));
             let (key, text) = pair
                 .context("write each setting as KEY=VALUE, and give a secret on standard input")?;
-            let is_secret = matches!(
-                (self.kind.as_str(), key),
-                (_, "token" | "password" | "secret" | "urls") | ("slack" | HEARTBEAT, "url")
-            );
+            let is_secret = declared.secrets.contains(&key) || credentials::is_secret_key(key);
             ensure!(
                 !is_secret,
                 "`{key}` is a secret: give `--secret {key}` to type it, or `--secret {key}=FILE`"
@@ -78,8 +81,8 @@ impl NewNotifyTarget {
     }
 
     fn refuse_credentials(&self, key: &str, text: &str) -> Result<()> {
-        let is_secret = match (self.kind.as_str(), key) {
-            ("apprise" | "webhook", "url") => credentials::is_in_url(text),
+        let is_secret = match (self.declared_keys().url, key) {
+            (TargetUrl::Endpoint, "url") => credentials::is_in_url(text),
             // The other kinds have a server's address, and a key of its own for the token.
             (_, "url") if credentials::is_beside_path(text) => {
                 bail!(
@@ -99,11 +102,10 @@ impl NewNotifyTarget {
 
     /// The source of each secret by its key, including the secret that the kind needs.
     fn secret_sources(&self, plain: &Map<String, Value>) -> BTreeMap<&str, &str> {
-        let needed = match self.kind.as_str() {
-            "ntfy" => Some("topic"),
-            "gotify" | "matrix" | "telegram" => Some("token"),
-            "email" => plain.contains_key("user").then_some("password"),
-            _ => Some("url"),
+        let needed = match self.declared_keys().needed {
+            NeededSecret::Nothing => None,
+            NeededSecret::Key(key) => Some(key),
+            NeededSecret::Login { user, password } => plain.contains_key(user).then_some(password),
         };
         let needed = needed.filter(|key| !plain.contains_key(*key));
         let all = needed
@@ -332,4 +334,52 @@ pub fn list(session: &Checkout) -> Result<Message> {
 
 fn push_step() -> Step {
     Step::new("Roll it out to every worker:").command("git push")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_asks_for_its_secret_and_refuses_it_as_a_setting() {
+        for (kind, settings, expected) in [
+            ("apprise", "", Ok("url")),
+            ("apprise", "urls=a", Err("is a secret")),
+            ("email", "", Ok("")),
+            ("email", "user=me", Ok("password")),
+            ("gotify", "url=https://a.example/A1b2C3", Ok("token")),
+            (
+                "gotify",
+                "url=https://a.example?token=a",
+                Err("remove them"),
+            ),
+            ("matrix", "", Ok("token")),
+            ("ntfy", "", Ok("topic")),
+            ("ntfy", "topic=ops", Ok("")),
+            ("slack", "url=https://a.example", Err("is a secret")),
+            ("slack", "token=a", Err("is a secret")),
+            ("telegram", "", Ok("token")),
+            ("webhook", "url=https://a.example/hook", Ok("")),
+            ("webhook", "url=https://a.example/A1b2C3", Err("may hold")),
+            (HEARTBEAT, "", Ok("url")),
+            (HEARTBEAT, "url=https://a.example", Err("is a secret")),
+        ] {
+            let new = NewNotifyTarget {
+                kind: kind.to_owned(),
+                name: kind.to_owned(),
+                settings: settings.split_whitespace().map(str::to_owned).collect(),
+                secrets: Vec::new(),
+                unencrypted: false,
+                no_test: true,
+            };
+            match (new.plain_keys(), expected) {
+                (Ok(plain), Ok(secret)) => {
+                    let asked = Vec::from_iter(new.secret_sources(&plain).into_keys());
+                    assert_eq!(asked.join(" "), secret, "{kind} {settings}");
+                }
+                (Err(error), Err(words)) => assert!(error.to_string().contains(words), "{error}"),
+                (found, _) => panic!("{kind} {settings}: {found:?}"),
+            }
+        }
+    }
 }

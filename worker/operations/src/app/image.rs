@@ -1,9 +1,9 @@
 //! What the name of an image tells without a registry.
 
 use windlass_model::model::compose_syntax::ImageName;
-pub(super) use windlass_model::model::compose_syntax::{is_backend, is_proxy};
+pub(crate) use windlass_model::model::compose_syntax::{is_backend, is_proxy};
 
-pub(super) fn is_reference(text: &str) -> bool {
+pub(crate) fn is_reference(text: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
     text.starts_with(char::is_alphanumeric)
         && !text.ends_with(['/', ':', '@'])
@@ -12,12 +12,12 @@ pub(super) fn is_reference(text: &str) -> bool {
 }
 
 /// Whether it usually runs beside an application.
-pub(super) fn is_companion(image: &str) -> bool {
+pub(crate) fn is_companion(image: &str) -> bool {
     is_backend(image) || is_proxy(image)
 }
 
 /// Whether it is for developers and administrators, and must not become a site by a guess.
-pub(super) fn is_tool(image: &str) -> bool {
+pub(crate) fn is_tool(image: &str) -> bool {
     const TOOLS: &str = "adminer cadvisor flower grafana mailcatcher maildev mailhog mailpit minio mongo-express \
                          pgadmin pgadmin4 phpmyadmin prometheus redis-commander";
     TOOLS
@@ -26,7 +26,7 @@ pub(super) fn is_tool(image: &str) -> bool {
 }
 
 /// Whether a service of this name answers no visitors.
-pub(super) fn is_background(name: &str) -> bool {
+pub(crate) fn is_background(name: &str) -> bool {
     super::words::is_match(
         "worker|celery|beat|cron|clock|migrat|prestart|queue|schedul|sidekiq",
         name,

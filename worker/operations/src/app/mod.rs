@@ -1,51 +1,27 @@
 //! `windlass app`: writes an application's definitions, and changes its version.
+//!
+//! A command turns its options into a `description`, which `proposal` completes from the
+//! application's `source`. `derive` then edits the definitions by the difference from the present
+//! description. `import` first makes a stack of a new application's own files.
 
-pub mod add;
-mod advice;
-mod compose_file;
-mod copy;
-mod database;
-mod delivery;
-mod dockerfile;
-mod document;
-mod draft;
-pub mod env;
-mod env_file;
-mod folder;
-mod follow;
-mod follow_address;
-mod git_source;
-mod given_value;
+mod commands;
+mod compose;
+mod derive;
+mod description;
 mod image;
 mod import;
-pub mod list;
-mod locate;
-mod mounts;
 mod names;
 mod options;
-pub mod own_checkout;
-mod paths;
-pub(crate) mod placement;
-mod ports;
 mod proposal;
-mod provenance;
-pub mod release;
-pub mod remove;
-pub mod rollback;
-mod sealing;
-pub mod set;
-mod sharing;
-mod site;
 mod source;
-pub(crate) mod stack_conflict;
-mod stack_values;
-mod stored;
-mod summary;
-pub mod sync;
-pub(crate) mod uploads;
-mod warnings;
-mod wiring;
+#[cfg(test)]
+mod tests;
 mod words;
 
-pub use delivery::AppEdit;
-pub use options::{AppAddition, AppDatabase, AppFollow, AppRedis, AppRelease};
+pub use commands::delivery::AppEdit;
+pub use commands::{add, env, list, own_checkout, release, remove, rollback, set, sync};
+pub(crate) use compose::conflict as stack_conflict;
+pub use options::{
+    AddOptions, AppDatabase, AppFollow, AppRedis, AppRelease, AppSettings, AppVolume,
+    DatabaseOption, GeneratedVariable, SourceOptions, VariableOptions,
+};

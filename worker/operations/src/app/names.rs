@@ -6,34 +6,34 @@ use windlass_model::model::names::Label;
 
 use super::words::has_word;
 
-pub(super) fn is_dockerfile(name: &str) -> bool {
+pub(crate) fn is_dockerfile(name: &str) -> bool {
     has_word("dockerfile containerfile", name)
         && !is_yaml(name)
         && !has_word("dockerignore erb j2 md template tt", name)
 }
 
-pub(super) fn label(text: &str) -> Option<Label> {
+pub(crate) fn label(text: &str) -> Option<Label> {
     let name = text.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
     name.to_ascii_lowercase().trim_matches('-').parse().ok()
 }
 
-pub(super) fn is_yaml(name: &str) -> bool {
+pub(crate) fn is_yaml(name: &str) -> bool {
     name.ends_with(".yaml") || name.ends_with(".yml")
 }
 
-pub(super) fn file_name(path: &Path) -> &str {
+pub(crate) fn file_name(path: &Path) -> &str {
     path.file_name()
         .and_then(|name| name.to_str())
         .unwrap_or_default()
 }
 
-pub(super) fn folder_of(file: &Path) -> &Path {
+pub(crate) fn folder_of(file: &Path) -> &Path {
     let parent = file.parent().filter(|dir| !dir.as_os_str().is_empty());
     parent.unwrap_or_else(|| Path::new("."))
 }
 
 /// Without `.`, and without `..` where a folder precedes it.
-pub(super) fn normalized(path: &Path) -> PathBuf {
+pub(crate) fn normalized(path: &Path) -> PathBuf {
     let mut result = PathBuf::new();
     for part in path.components() {
         match part {
@@ -48,7 +48,7 @@ pub(super) fn normalized(path: &Path) -> PathBuf {
 }
 
 /// The way from the folder `from` to `path`. Both are absolute.
-pub(super) fn relative(path: &Path, from: &Path) -> String {
+pub(crate) fn relative(path: &Path, from: &Path) -> String {
     let mut ways = from.ancestors().enumerate().filter_map(|(up, outer)| {
         Some("../".repeat(up) + path.strip_prefix(outer).ok()?.to_str()?)
     });

@@ -24,7 +24,7 @@ pub enum AppRedis {
 }
 
 impl AppRedis {
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Redis => "redis",
             Self::Valkey => "valkey",
@@ -83,7 +83,7 @@ pub struct AppFollow {
 
 impl AppAddition {
     /// Whether the options say what otherwise only a Compose file would.
-    pub(super) fn describes_application(&self) -> bool {
+    pub(crate) fn describes_application(&self) -> bool {
         !self.guesses
             || self.database.is_some()
             || self.redis.is_some()

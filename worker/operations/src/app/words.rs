@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use regex::bytes::{Regex, RegexBuilder};
 
 /// Whether a run of letters and digits in the text is one of the words, which spaces separate.
-pub(super) fn has_word(words: &str, text: &str) -> bool {
+pub(crate) fn has_word(words: &str, text: &str) -> bool {
     let mut runs = text.split(|c: char| !c.is_ascii_alphanumeric());
     runs.any(|run| {
         words
@@ -31,12 +31,12 @@ fn compiled(pattern: &str) -> Option<Arc<Regex>> {
     known.get(pattern).cloned()
 }
 
-pub(super) fn is_match(pattern: &str, text: &str) -> bool {
+pub(crate) fn is_match(pattern: &str, text: &str) -> bool {
     compiled(pattern).is_some_and(|regex| regex.is_match(text.as_bytes()))
 }
 
 /// For each match, the template with `$1` and so on filled in.
-pub(super) fn find_all(pattern: &str, text: &str, template: &str) -> Vec<String> {
+pub(crate) fn find_all(pattern: &str, text: &str, template: &str) -> Vec<String> {
     let regex = compiled(pattern);
     let matches = regex
         .iter()
@@ -50,6 +50,6 @@ pub(super) fn find_all(pattern: &str, text: &str, template: &str) -> Vec<String>
 }
 
 /// The first group of the first match.
-pub(super) fn find(pattern: &str, text: &str) -> Option<String> {
+pub(crate) fn find(pattern: &str, text: &str) -> Option<String> {
     find_all(pattern, text, "$1").into_iter().next()
 }

@@ -11,8 +11,8 @@ use windlass_model::model::Model;
 use windlass_model::model::compose_syntax::is_backend;
 use windlass_report::report::message::Text;
 
-use crate::app::placement::stack;
-use crate::app::uploads::is_plain_volume;
+use crate::setup::placement::stack;
+use crate::app::derive::uploads::is_plain_volume;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::login::Login;

@@ -8,7 +8,7 @@ use windlass_model::model::Model;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::options::{NodeAddition, WORKER_ROLE};
-use crate::app::placement::keep_pinned;
+use crate::setup::placement::keep_pinned;
 use crate::checkout::Checkout;
 use crate::drill;
 use crate::remote_worker::deploy_step;

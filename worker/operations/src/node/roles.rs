@@ -8,7 +8,7 @@ use windlass_model::ids::NodeName;
 use windlass_report::report::message::{Level, Message, Text};
 
 use crate::BuiltInFiles;
-use crate::app::placement::{add_components, keep_pinned};
+use crate::setup::placement::{add_components, keep_pinned};
 use crate::checkout::Checkout;
 use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;

@@ -3,6 +3,11 @@
 
 const TELLING: &str = "auth cookie credential jwt key pass secret session sig token";
 
+/// These keys count as secrets even for a kind that does not declare them.
+pub(super) fn is_secret_key(key: &str) -> bool {
+    ["token", "password", "secret", "urls"].contains(&key)
+}
+
 /// Many services take the knowledge of a URL's path as the permission to send.
 pub(super) fn is_in_url(url: &str) -> bool {
     let (_, path, _) = parts(url);

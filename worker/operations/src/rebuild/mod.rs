@@ -18,7 +18,7 @@ use windlass_report::report::escape::clean_lines;
 use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::observe;
 
-use super::app::release::followed::newest;
+use crate::app::commands::release::followed::newest;
 use super::checkout::Checkout;
 use super::remote_worker::{InstallOptions, WorkerLink, WorkerRolls, install, push_head};
 use super::setup::change::RepoChange;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::doubts::VariableDoubt;
-use super::values::{self, VariableRole};
-use super::{AppProject, AppProposal};
-use crate::app::compose_file::{flow, leaves};
+use super::{values, AppProject, AppProposal};
+use super::values::VariableRole;
+use crate::app::compose::file::{flow, leaves};
 use crate::app::words::{find, find_all, has_word, is_match};
 
 pub(super) const DATABASES: &str = "sql|postg|maria|mongo|pgvector|timescale";

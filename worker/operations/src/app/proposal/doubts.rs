@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_report::report::message::Text;
 
-use super::values::{self, VariableRole};
+use super::values;
+use super::values::VariableRole;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum VariableDoubt {

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::Deserialize;
 use windlass_model::yaml;
 
-use crate::app::folder::{listed, read_text};
+use crate::app::source::folder::{listed, read_text};
 use crate::app::words::{find, find_all, is_match};
 
 const NOT_PRODUCTION: &str = r"(^|/)(docs|examples?|node_modules|tests?|vendor|\.?venv)/|[/_](dev|development|local|tests?|testing)\.\w+$";
@@ -114,11 +114,11 @@ fn detect<'f>(all: &'f [Framework], files: &[String]) -> Option<(&'f Framework, 
     })
 }
 
-pub(in crate::app) fn is_project(dir: &Path) -> bool {
+pub(crate) fn is_project(dir: &Path) -> bool {
     detect(&frameworks(), &listed(dir).unwrap_or_default()).is_some()
 }
 
-pub(in crate::app) fn dockerfile_advice(dir: &Path) -> String {
+pub(crate) fn dockerfile_advice(dir: &Path) -> String {
     match detect(&frameworks(), &listed(dir).unwrap_or_default()) {
         Some((framework, ..)) => format!("Add a Dockerfile: {}", framework.dockerfile),
         None => "Add one, or name it with --file".to_owned(),

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use windlass_model::model::compose_syntax::variables_in;
 
-use super::values::{self, VariableRole};
-use super::{AppProject, AppProposal};
+use super::{values, AppProject, AppProposal};
+use super::values::VariableRole;
 
 pub(super) fn trace(project: &AppProject, application: &str, proposal: &mut AppProposal) {
     let (mut all, mut of_servers) = (Vec::new(), BTreeSet::new());

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::frameworks::{CodeFact, Topic};
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal, settings};
-use crate::app::compose_file::{dependencies, flow};
+use crate::app::compose::file::{dependencies, flow};
 use crate::app::names::relative;
 use crate::app::words::{find, has_word, is_match};
 use crate::shell_word::quoted;

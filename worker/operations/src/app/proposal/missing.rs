@@ -9,11 +9,11 @@ use windlass_model::secrets::SecretText;
 use windlass_report::report::escape::clean;
 
 use crate::app::options::AppAddition;
-use crate::app::sealing::is_secret;
+use crate::app::compose::secrets::is_secret;
 use crate::console::Console;
 use crate::shell_word::quoted;
 
-pub(in crate::app) enum MissingAnswer {
+pub(crate) enum MissingAnswer {
     Host,
     File(Vec<String>),
     /// All of them, and the advised value.
@@ -164,7 +164,7 @@ fn explained_variable(name: &str, is_required: bool) -> (String, String) {
 }
 
 /// Adds the first answer to the options, because the further questions may depend on it.
-pub(in crate::app) fn resolve(
+pub(crate) fn resolve(
     missing: &[MissingAnswer],
     console: &dyn Console,
     args: &mut AppAddition,

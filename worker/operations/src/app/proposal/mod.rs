@@ -3,12 +3,12 @@
 mod addresses;
 mod database;
 mod doubts;
-pub(super) mod frameworks;
+pub(crate) mod frameworks;
 mod further_sites;
 mod given_secrets;
 mod health;
 mod migration;
-pub(super) mod missing;
+pub(crate) mod missing;
 mod mounts;
 mod project;
 mod project_service;
@@ -23,16 +23,16 @@ mod variables;
 use anyhow::Result;
 
 use super::options::AppAddition;
-use super::sealing::StackSecrets;
-use super::source::AppSource;
+use super::compose::secrets::StackSecrets;
+use super::source::given::AppSource;
 use database::ProposedDatabase;
 use frameworks::Topic;
 use missing::MissingAnswer;
-pub(super) use project::{AppProject, ProjectEnv};
-pub(super) use proposed::{AppProposal, ClusterTraits, FurtherSite};
+pub(crate) use project::{AppProject, ProjectEnv};
+pub(crate) use proposed::{AppProposal, ClusterTraits, FurtherSite};
 
 /// Also returns the application's Compose file and env files, with the proposed edits.
-pub(super) fn make(
+pub(crate) fn make(
     source: &AppSource,
     args: &AppAddition,
     secrets: StackSecrets,

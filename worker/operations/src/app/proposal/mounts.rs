@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::frameworks::code;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
-use crate::app::compose_file::items;
+use crate::app::compose::file::items;
 use crate::app::names::file_name;
 use crate::app::words::{find_all, has_word, is_match};
 

@@ -9,12 +9,12 @@ use windlass_model::yaml::Written;
 
 use super::AppProposal;
 use super::missing::MissingAnswer;
-use crate::app::compose_file::{ComposeFile, EnvironmentEntry, items, leaves, literal, short_or};
-use crate::app::env_file::EnvFile;
-use crate::app::folder::is_tracked;
+use crate::app::compose::file::{ComposeFile, EnvironmentEntry, items, leaves, literal, short_or};
+use crate::app::compose::env_file::EnvFile;
+use crate::app::source::folder::is_tracked;
 use crate::app::names::{file_name, folder_of, normalized};
-use crate::app::paths::{self};
-use crate::app::source::{AppRecipe, AppSource};
+use crate::app::source::paths;
+use crate::app::source::given::{AppRecipe, AppSource};
 use crate::app::words::{find, has_word};
 use crate::setup::yaml_edit::scalar;
 
@@ -23,10 +23,10 @@ const DEVELOPMENT_PROFILES: &str = "assets debug dev development test tools";
 /// Stands for a value that an option gives, or that cannot be worked out.
 pub(super) const UNKNOWN: &str = "?";
 
-pub(in crate::app) struct AppProject {
-    pub(in crate::app) compose: ComposeFile,
+pub(crate) struct AppProject {
+    pub(crate) compose: ComposeFile,
     /// By their paths from `dir`. `.env` is always among them.
-    pub(in crate::app) env_files: BTreeMap<PathBuf, ProjectEnv>,
+    pub(crate) env_files: BTreeMap<PathBuf, ProjectEnv>,
     pub(super) dir: PathBuf,
     /// The Compose file, Dockerfile or image, for the table.
     pub(super) shown: String,
@@ -39,9 +39,9 @@ pub(in crate::app) struct AppProject {
 }
 
 #[derive(Default)]
-pub(in crate::app) struct ProjectEnv {
-    pub(in crate::app) file: EnvFile,
-    pub(in crate::app) is_sample: bool,
+pub(crate) struct ProjectEnv {
+    pub(crate) file: EnvFile,
+    pub(crate) is_sample: bool,
     pub(super) is_tracked: bool,
     pub(super) shown: String,
 }

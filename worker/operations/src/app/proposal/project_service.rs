@@ -7,12 +7,13 @@ use windlass_model::yaml::Written;
 
 use super::AppProject;
 use super::frameworks::{CodeFacts, code};
-use crate::app::compose_file::{context, leaves, prefer};
-use crate::app::dockerfile::{self, BuildStage};
-use crate::app::folder::{listed, read_text};
+use crate::app::compose::file::{context, leaves, prefer};
+use crate::app::source::dockerfile;
+use crate::app::source::dockerfile::BuildStage;
+use crate::app::source::folder::{listed, read_text};
 use crate::app::image::{is_companion, is_tool};
 use crate::app::names::{file_name, normalized};
-use crate::app::source::AppSource;
+use crate::app::source::given::AppSource;
 
 /// A service, with what its Dockerfile and its sources tell.
 pub(super) struct ProjectService {

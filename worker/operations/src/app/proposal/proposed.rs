@@ -9,59 +9,59 @@ use windlass_report::report::message::Text;
 use super::doubts::VariableDoubt;
 use super::missing::MissingAnswer;
 use crate::app::options::AppAddition;
-use crate::app::sealing::StackSecrets;
+use crate::app::compose::secrets::StackSecrets;
 
-pub(in crate::app) struct FurtherSite {
+pub(crate) struct FurtherSite {
     /// The service and the container's port.
-    pub(in crate::app) target: (String, u16),
+    pub(crate) target: (String, u16),
     /// What precedes the main site's host, such as `api.`.
-    pub(in crate::app) subdomain: String,
-    pub(in crate::app) path: Option<String>,
+    pub(crate) subdomain: String,
+    pub(crate) path: Option<String>,
 }
 
 /// What a proposal must know about the cluster.
-pub(in crate::app) struct ClusterTraits {
-    pub(in crate::app) has_tls: bool,
-    pub(in crate::app) has_private_network: bool,
+pub(crate) struct ClusterTraits {
+    pub(crate) has_tls: bool,
+    pub(crate) has_private_network: bool,
 }
 
 #[derive(Default)]
-pub(in crate::app) struct AppProposal {
+pub(crate) struct AppProposal {
     /// The owner's options, and the guesses that an option could have given.
-    pub(in crate::app) args: AppAddition,
-    pub(in crate::app) secrets: StackSecrets,
+    pub(crate) args: AppAddition,
+    pub(crate) secrets: StackSecrets,
     /// The service and the container's port.
-    pub(in crate::app) site: (String, u16),
-    pub(in crate::app) further_sites: Vec<FurtherSite>,
+    pub(crate) site: (String, u16),
+    pub(crate) further_sites: Vec<FurtherSite>,
     /// The services that run the application's image, the main one first.
-    pub(in crate::app) application: Vec<String>,
+    pub(crate) application: Vec<String>,
     /// Empty for 200 alone.
-    pub(in crate::app) healthy_statuses: &'static [u16],
+    pub(crate) healthy_statuses: &'static [u16],
     /// Further variables for the application, in Compose's syntax.
-    pub(in crate::app) settings: BTreeMap<String, String>,
+    pub(crate) settings: BTreeMap<String, String>,
     /// The variables and literal values that `--generate` and `--secret` replace in every service.
-    pub(in crate::app) replaced: BTreeSet<(String, String)>,
+    pub(crate) replaced: BTreeSet<(String, String)>,
     /// Those of them that have the value of another service's variable, each with that one's name.
-    pub(in crate::app) same_key: BTreeMap<String, String>,
+    pub(crate) same_key: BTreeMap<String, String>,
     /// The settings that describe the database, with `{name}`, `{password}` and `{url}` in their values.
-    pub(in crate::app) database_settings: BTreeMap<String, String>,
-    pub(in crate::app) database_scheme: Option<String>,
-    pub(in crate::app) further_databases: Vec<String>,
-    pub(in crate::app) is_database_guessed: bool,
+    pub(crate) database_settings: BTreeMap<String, String>,
+    pub(crate) database_scheme: Option<String>,
+    pub(crate) further_databases: Vec<String>,
+    pub(crate) is_database_guessed: bool,
     /// The container's folders that get a volume by an option or a guess, each with its row's value and source.
-    pub(in crate::app) kept_folders: BTreeMap<String, (String, String)>,
+    pub(crate) kept_folders: BTreeMap<String, (String, String)>,
     /// The container's folders with uploads, and those with database files.
-    pub(in crate::app) uploads: Vec<PathBuf>,
-    pub(in crate::app) database_folders: Vec<PathBuf>,
+    pub(crate) uploads: Vec<PathBuf>,
+    pub(crate) database_folders: Vec<PathBuf>,
     /// The Dockerfile's `ARG`s. `None` if the image is pulled.
-    pub(in crate::app) arguments: Option<BTreeSet<String>>,
+    pub(crate) arguments: Option<BTreeSet<String>>,
     /// The Compose file, Dockerfile or image.
-    pub(in crate::app) file: String,
+    pub(crate) file: String,
     /// The table that the owner reads: subject, value and source.
-    pub(in crate::app) rows: Vec<[String; 3]>,
-    pub(in crate::app) warnings: Vec<Text>,
-    pub(in crate::app) findings: Vec<Finding>,
-    pub(in crate::app) missing: Vec<MissingAnswer>,
+    pub(crate) rows: Vec<[String; 3]>,
+    pub(crate) warnings: Vec<Text>,
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) missing: Vec<MissingAnswer>,
     pub(super) doubts: BTreeMap<VariableDoubt, BTreeSet<String>>,
     /// What `app env` and `app set` need to find the application: its name, and perhaps its service.
     pub(super) target: String,

@@ -7,17 +7,17 @@ use anyhow::Result;
 use windlass_model::model::compose_syntax::is_password;
 use windlass_report::report::message::Text;
 
-use super::addresses::{self, CACHES, StackHosts, host_in, is_for_cache};
+use super::{addresses, AppProject, AppProposal, values};
+use super::addresses::{CACHES, StackHosts, host_in, is_for_cache};
 use super::doubts::VariableDoubt;
 use super::frameworks::{CodeFacts, Topic};
 use super::project::sample_of;
 use super::project_service::ProjectService;
 use super::variables::{ValueOrigin, ValueReview};
-use super::{AppProject, AppProposal, values};
-use crate::app::compose_file::literal;
-use crate::app::folder::{docker_ignore, is_tracked, read_text};
+use crate::app::compose::file::literal;
+use crate::app::source::folder::{docker_ignore, is_tracked, read_text};
 use crate::app::names::file_name;
-use crate::app::paths;
+use crate::app::source::paths;
 use crate::app::words::{find, find_all, has_word, is_match};
 
 /// A setting that redirects to HTTPS, or keeps cookies from plain HTTP.

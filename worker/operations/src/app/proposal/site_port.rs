@@ -6,11 +6,10 @@ use super::frameworks::Topic;
 use super::missing::MissingAnswer;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
-use crate::app::compose_file::{dependencies, items, prefer};
-use crate::app::dockerfile::tcp_port;
-use crate::app::image::is_background;
-use crate::app::image::{is_backend, is_companion, is_proxy};
-use crate::app::ports;
+use crate::app::compose::file::{dependencies, items, prefer};
+use crate::app::source::dockerfile::tcp_port;
+use crate::app::image::{is_background, is_backend, is_companion, is_proxy};
+use crate::app::compose::ports;
 use crate::app::words::{find, has_word};
 
 const NOT_HTTP: [u16; 16] = [

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use super::database::ProposedDatabase;
 use super::frameworks::{CodeFact, Topic};
-use super::mounts::{self, CODE};
+use super::{mounts, AppProject, AppProposal, migration, settings};
+use super::mounts::CODE;
 use super::project_service::ProjectService;
-use super::{AppProject, AppProposal, migration, settings};
 use crate::app::names::{file_name, folder_of, label, normalized};
 use crate::app::words::{find, is_match};
 

@@ -12,11 +12,11 @@ use super::frameworks::Topic;
 use super::missing::MissingAnswer;
 use super::project::unset;
 use super::project_service::ProjectService;
-use super::values::{self, VariableRole};
-use super::{AppProject, AppProposal};
-use crate::app::compose_file::{EnvironmentEntry, flow, literal};
-use crate::app::ports;
-use crate::app::sealing::has_token;
+use super::{values, AppProject, AppProposal};
+use super::values::VariableRole;
+use crate::app::compose::file::{EnvironmentEntry, flow, literal};
+use crate::app::compose::ports;
+use crate::app::compose::secrets::has_token;
 use crate::app::words::{find, has_word, is_match};
 
 /// A host with a dot, or a pattern for any.

@@ -1,0 +1,109 @@
+//! `windlass app list`: the applications with the versions that the nodes run.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use anyhow::{Context as _, Result};
+use jiff::{Timestamp, Zoned};
+use windlass_engine::releases::ReleaseRecord;
+use windlass_engine::stored::node_releases;
+use windlass_model::ids::is_full_commit;
+use windlass_model::model::Model;
+use windlass_model::snapshot::Snapshot;
+use windlass_report::report::escape::clean;
+use windlass_report::report::times::moment;
+
+use super::release::ReleasedStack;
+use crate::app::derive::site::leads_to;
+use crate::checkout::Checkout;
+use crate::runtime::runtime;
+use crate::setup::change::RepoChange;
+
+const HEAD: [&str; 5] = ["APPLICATION", "HOST", "VERSION", "COMMITTED", "SUBJECT"];
+const VERSION: usize = 2;
+const NONE: &str = "-";
+
+type Rows = BTreeMap<String, [String; 5]>;
+
+pub fn run(session: &Checkout) -> Result<()> {
+    let (change, console) = (RepoChange::open(session)?, session.console());
+    change.text("cluster.yaml")?;
+    let defined = rows(&change)?;
+    let running = live_files(session, &*change.model()?).and_then(|it| rows(&change.showing(it)));
+    let (rows, notes) = match running {
+        Ok(running) => compare(defined, running),
+        Err(why) => {
+            let note = format!("These are the repository's versions, because {why}.");
+            (defined, vec![clean(&note)])
+        }
+    };
+    if rows.is_empty() {
+        console.text("There is no application: see `windlass help app-add`.\n");
+        return Ok(());
+    }
+    console.text(
+        &console
+            .layout()
+            .table(HEAD, &Vec::from_iter(rows.into_values())),
+    );
+    for note in notes {
+        console.note(&note);
+    }
+    Ok(())
+}
+
+fn live_files(session: &Checkout, model: &Model) -> Result<Snapshot> {
+    let observing = async { anyhow::Ok(session.observe(&session.nodes(model)?, model).await) };
+    let nodes = node_releases(&runtime()?.block_on(observing)?, &BTreeMap::new());
+    let record = ReleaseRecord::newest(&nodes).cloned().unwrap_or_default();
+    let state = record.state(&nodes);
+    let live = state.live.context("no node with a release responds")?;
+    if state.is_mixed || nodes.len() < model.nodes.len() {
+        let note = "Not all nodes report these versions; `windlass status` shows each node.";
+        session.console().note(note);
+    }
+    let read = |commit: &str| {
+        let snapshot = is_full_commit(commit).then(|| session.snapshot(Some(commit)).ok());
+        let snapshot = snapshot.flatten().map(Arc::unwrap_or_clone);
+        snapshot.context("this checkout lacks the commit that the nodes run")
+    };
+    live.compose(read(&live.commit)?, read)
+}
+
+/// Adds the applications that do not run, and a note for each version that is only committed.
+fn compare(defined: Rows, mut running: Rows) -> (Rows, Vec<String>) {
+    let mut notes = Vec::new();
+    for (name, mut row) in defined {
+        let version = row[VERSION].clone();
+        row[VERSION..].fill(NONE.to_owned());
+        if running.entry(name.clone()).or_insert(row)[VERSION] != version {
+            notes.push(format!(
+                "{name}: the repository has {version}, which is not live."
+            ));
+        }
+    }
+    (running, notes)
+}
+
+fn rows(change: &RepoChange) -> Result<Rows> {
+    let (model, mut rows) = (change.model()?, Rows::new());
+    for (name, defined) in model.definitions.get("stacks").into_iter().flatten() {
+        let stack = ReleasedStack::open(change, name.as_str())?;
+        let commit = stack.source("commit").map(|id| format!("{id:.7}"));
+        let time = stack
+            .source("time")
+            .and_then(|time| time.parse::<Timestamp>().ok());
+        let mut sites = model.sites.values();
+        let site = sites.find(|site| leads_to(change, &site.file, name.as_str()));
+        let cells = [
+            Some(name.to_string()),
+            site.and_then(|site| Some(site.hosts.first()?.as_str().to_owned())),
+            commit.or_else(|| defined["version"].as_str().map(str::to_owned)),
+            time.map(|time| moment(time, &Zoned::now())),
+            stack.source("subject"),
+        ];
+        let cells = cells.map(|cell| clean(cell.as_deref().unwrap_or(NONE)));
+        rows.insert(name.to_string(), cells);
+    }
+    Ok(rows)
+}

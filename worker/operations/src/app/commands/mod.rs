@@ -1,0 +1,15 @@
+//! One file or folder for each command, and what they share.
+
+pub mod add;
+pub(super) mod delivery;
+pub mod env;
+mod former_secrets;
+mod former_servers;
+pub mod list;
+pub mod own_checkout;
+pub mod release;
+pub mod remove;
+pub mod rollback;
+pub mod set;
+mod summary;
+pub mod sync;

@@ -1,0 +1,130 @@
+//! `windlass app sync`: takes over an application's changed Compose file, with the sources of the
+//! same commit. Such a file can grant root on the nodes, so the owner sees the difference first.
+
+mod difference;
+mod gains;
+mod intake;
+mod merge;
+mod upstream;
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, ensure};
+use serde_json::Value;
+use windlass_model::model::Model;
+use windlass_report::report::message::{Level, Message, Text};
+
+use super::delivery::AppEdit;
+use super::release::ReleasedStack;
+use crate::app::compose::secrets::StackSecrets;
+use crate::app::compose::document;
+use crate::setup::placement;
+use crate::app::source::{provenance, stored};
+use crate::setup::change::RepoChange;
+use intake::FileIntake;
+use upstream::UpstreamFile;
+
+pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bool) -> Result<()> {
+    let session = edit.session;
+    let (mut change, mut stack) = edit.open()?;
+    let model = change.model()?;
+    let scratch = tempfile::tempdir()?;
+    let source = source.unwrap_or_else(|| upstream::default_branch(&stack));
+    let upstream = UpstreamFile::find(session, &stack, source, scratch.path())?;
+    let subject = format!("Take over the Compose file of {}", edit.name);
+    let headline = Text::fill("{} has the changes of {}.", [&stack.folder, &upstream.file]);
+    let message = Message::new(Level::Fine, headline);
+    if base.is_none()
+        && provenance::blob(&upstream.root, &upstream.file) == stack.source("compose_blob")
+    {
+        return edit.deliver(change, &subject, message);
+    }
+    let ours = document::data(&stack.compose.tree);
+    let (theirs, used) = upstream.current(&stack)?;
+    let (mut merged, kept) = merge::stack(&upstream.base(&stack, base)?, &theirs, &ours);
+    let mut secrets = StackSecrets::of(edit.name, change.snapshot());
+    intake::seal(&[], &mut merged, &ours, &mut secrets);
+    let mut published = BTreeSet::from_iter(secrets.values.keys().cloned());
+    document::rewrite(&mut stack.compose, &merged)?;
+    let intake = FileIntake {
+        upstream: &upstream,
+        used: &used,
+        stack: &mut stack,
+        change: &mut change,
+        secrets: &mut secrets,
+        published: &mut published,
+    };
+    let copy = intake.run(session.repo())?;
+    provenance::record_release(&mut stack.compose, &copy)?;
+    provenance::record_compose(&mut stack.compose, &upstream.root, &upstream.file)?;
+    change.put(&stack.compose.path, &stack.compose.text);
+    for (name, value) in &secrets.values {
+        change.put_secret(&model, name, value)?;
+    }
+    let mut notes = copy.notes();
+    if change.model().is_err() {
+        // New volumes join the stack's other data.
+        let services = document::pairs(&ours["services"]);
+        let node = services
+            .values()
+            .find_map(|keys| keys["x-node"].as_str()?.parse().ok());
+        notes.extend(placement::pin_new(
+            &mut change,
+            &stack.compose.path,
+            node.as_ref(),
+        )?);
+    }
+    change.make_secrets(session)?;
+    change.verify(session)?;
+    let warnings = warnings(&kept, &published);
+    show(edit, &change, &ours, &model, &notes, &warnings)?;
+    ensure!(
+        yes || session.console().confirm("Take this over?"),
+        "nothing was changed"
+    );
+    stored::retain(session.repo(), copy.pins.values())?;
+    edit.deliver(change, &subject, message)
+}
+
+fn warnings(kept: &[String], published: &BTreeSet<String>) -> Vec<Text> {
+    let words = "{} has changed in both files, and stays as the stack has it.";
+    let mut all = Vec::from_iter(kept.iter().map(|key| Text::fill(words, [key])));
+    if let Some(first) = published.first() {
+        let known = Text::from("Everyone who can read the application's files knows the value of ");
+        let words = ". Replace each before data depends on it, as with `windlass secret edit {}`. A server and its clients need the same password.";
+        let names = Text::list(published, usize::MAX);
+        all.push(known.join(names).join(Text::fill(words, [first])));
+    }
+    all
+}
+
+fn show(
+    edit: &AppEdit<'_>,
+    change: &RepoChange,
+    old_file: &Value,
+    old: &Model,
+    notes: &[Text],
+    warnings: &[Text],
+) -> Result<()> {
+    let layout = edit.session.console().layout();
+    let new = change.model()?;
+    let new_file = document::data(&ReleasedStack::open(change, edit.name)?.compose.tree);
+    let before = difference::resolved(old_file, placement::stack(old, edit.name));
+    let after = difference::resolved(&new_file, placement::stack(&new, edit.name));
+    let gained = gains::text(edit.name, old, &new);
+    let mut text = format!("{}\n{gained}\n", difference::text(&before, &after));
+    let files = Text::from("Changed files: ")
+        .join(Text::list(change.paths(), 30))
+        .ended();
+    text.extend(
+        notes
+            .iter()
+            .chain([&files])
+            .map(|note| layout.paragraph(note)),
+    );
+    for warning in warnings {
+        text += &layout.beside("warning: ", warning);
+    }
+    edit.session.console().text(&text);
+    Ok(())
+}

@@ -1,0 +1,201 @@
+//! `windlass app add --follow`: writes `x-follow`.
+
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use windlass_report::report::message::Text;
+use windlass_service::daemon::app_follow::rule::{self, KEY};
+
+use crate::app::compose::file::{ComposeFile, is_built, list, map};
+use crate::app::derive::draft::StackDraft;
+use crate::app::source::{follow_address, stored};
+use crate::app::source::git_context::GitContext;
+use crate::app::names::{folder_of, relative};
+use crate::app::options::{AppAddition, AppFollow};
+use crate::app::commands::own_checkout;
+use crate::app::source::given::AppSource;
+use crate::checkout::Checkout;
+use crate::setup::{git, yaml_edit};
+use crate::setup::yaml_edit::scalar;
+
+/// What `app add` reads. With `--branch`, that is the branch at the remote, also for a checkout.
+pub(crate) fn source(args: &AppAddition) -> Result<String> {
+    let Some(branch) = args.follow.as_ref().and_then(|it| it.branch.clone()) else {
+        return Ok(args.source.clone());
+    };
+    let mut context = match GitContext::parse(&args.source) {
+        Some(given) => given,
+        None => of_checkout(Path::new(&args.source))?,
+    };
+    ensure!(
+        ["HEAD", &branch].contains(&context.revision.as_str()),
+        "name the branch either in the URL or with --branch"
+    );
+    context.revision = branch;
+    Ok(context.to_string())
+}
+
+/// The same file or folder at the checkout's remote.
+fn of_checkout(path: &Path) -> Result<GitContext> {
+    let unusable = "--branch needs a Git URL, or a checkout with a remote that is a URL";
+    let path = path.canonicalize().ok().context(unusable)?;
+    let dir = if path.is_dir() {
+        path.as_path()
+    } else {
+        folder_of(&path)
+    };
+    let root = stored::root_of(dir).context(unusable)?;
+    // Without a name, Git takes the current branch's remote, or else origin.
+    let url = git::elsewhere(&root, &["ls-remote", "--get-url"]).ok();
+    let mut context = url
+        .and_then(|it| GitContext::parse(&it))
+        .context(unusable)?;
+    if path != root {
+        context.folder = relative(&path, &root);
+    }
+    Ok(context)
+}
+
+/// Lets `windlass status --wait` find the cluster from the checkout that was added.
+pub(crate) fn remember_cluster(session: &Checkout, args: &AppAddition) {
+    let given = Path::new(&args.source).canonicalize().ok();
+    let root = given
+        .filter(|_| args.follow.is_some())
+        .and_then(|path| own_checkout::application_root(&path, Some(session.repo())));
+    // The application is committed by now, and a read-only checkout only needs -C.
+    drop(root.map(|root| own_checkout::remember_cluster(session, &root)));
+}
+
+pub(crate) fn record(
+    session: &Checkout,
+    draft: &mut StackDraft<'_>,
+    source: &AppSource,
+    compose: &mut ComposeFile,
+) -> Result<()> {
+    let args = draft.args;
+    let Some(options) = &args.follow else {
+        return Ok(());
+    };
+    if compose.services().iter().any(|(_, keys)| is_built(keys)) {
+        follow_branch(draft, options, source, compose)?;
+    } else {
+        ensure!(
+            options.token.is_none()
+                && options.branch.is_none()
+                && options.forge.is_none()
+                && !options.wait_for_ci,
+            "the application is pulled as an image, so --follow follows its tag: omit --branch and the other options for Git. A private image needs --registry-user"
+        );
+        for (service, _) in compose.application(args.service.as_deref())? {
+            compose.set(&service, KEY, "true")?;
+        }
+        draft
+            .notes
+            .push("The worker releases each new digest of the image's tag.".into());
+    }
+    let rules = rule::of_stack(&draft.name, "compose.yaml", &compose.text)?;
+    ensure!(!rules.is_empty(), "--follow needs an image with a tag");
+    for followed in rules.iter().filter_map(rule::FollowRule::branch) {
+        let warning = follow_address::try_as_worker(session, followed, options.token.as_ref())?;
+        draft.warnings.extend(warning);
+    }
+    Ok(())
+}
+
+fn follow_branch(
+    draft: &mut StackDraft<'_>,
+    options: &AppFollow,
+    source: &AppSource,
+    compose: &mut ComposeFile,
+) -> Result<()> {
+    ensure!(
+        !draft.copy.pins.is_empty(),
+        "--follow needs a Git URL, or a checkout without uncommitted edits. For a private repository, give --follow-token instead of a GIT_ secret"
+    );
+    let (url, branch) = match GitContext::parse(&self::source(draft.args)?) {
+        Some(given) => (given.url, remote_branch(&source.root, &given.revision)?),
+        None => upstream(&source.root)?,
+    };
+    // The URL is not quoted, because it may hold a password.
+    let derived =
+        rule::fetch_url(&url).context("--follow needs an HTTPS or SSH URL without a login")?;
+    let resolved = follow_address::behind_alias(&source.root, &url).filter(|it| *it != derived);
+    let mut keys = vec![("branch", scalar(&branch))];
+    keys.extend(resolved.as_deref().map(|url| ("url", scalar(url))));
+    let fetched = resolved.unwrap_or(derived);
+    keys.extend(
+        options
+            .token
+            .as_ref()
+            .map(|token| ("token", draft.secrets.store("follow_token", token.reveal()))),
+    );
+    keys.extend(options.user.as_deref().map(|user| ("user", scalar(user))));
+    keys.extend(options.forge.as_deref().map(|kind| ("forge", scalar(kind))));
+    keys.extend(
+        options
+            .wait_for_ci
+            .then(|| ("wait_for_ci", "true".to_owned())),
+    );
+    keys.extend(submodules(&source.root)?.map(|urls| ("submodules", urls)));
+    compose.edit(|text| yaml_edit::set(text, &["x-source", "repository"], &scalar(&url)))?;
+    compose.edit(|text| yaml_edit::set(text, &[KEY], &map(keys.into_iter())))?;
+    draft.notes.push(Text::fill(
+        "The worker polls {}, and releases each new commit of {}.",
+        [&fetched, &branch],
+    ));
+    draft.notes.push(Text::fill(
+        "With a public_url in worker.yaml and a token that allows it, the worker adds a webhook. To add it manually, send pushes as JSON to {}, with the secret that {} names.",
+        [format!("PUBLIC_URL/hooks/{}", options.forge.as_deref().unwrap_or("FORGE")).as_str(), "hook.secret_files"],
+    ));
+    Ok(())
+}
+
+/// The list of their URLs, if there are any.
+fn submodules(root: &Path) -> Result<Option<String>> {
+    let each = "git config remote.origin.url || true";
+    let urls = git::elsewhere(
+        root,
+        &["submodule", "--quiet", "foreach", "--recursive", each],
+    )?;
+    let fetched = urls.lines().filter_map(rule::fetch_url);
+    Ok((!urls.is_empty()).then(|| list(fetched.map(|url| scalar(&url)))))
+}
+
+/// The branch that a URL's revision stands for.
+fn remote_branch(root: &Path, revision: &str) -> Result<String> {
+    let found = git::elsewhere(root, &["ls-remote", "--symref", "origin", revision])?;
+    let mut branches = found
+        .split_whitespace()
+        .filter_map(|word| word.strip_prefix("refs/heads/"));
+    let branch = branches.find(|name| ["HEAD", *name].contains(&revision));
+    Ok(branch
+        .with_context(|| format!("--follow needs a branch, and {revision} is none"))?
+        .to_owned())
+}
+
+/// The URL and the branch that a checkout pushes to.
+fn upstream(root: &Path) -> Result<(String, String)> {
+    let git = |words: &[&str]| git::elsewhere(root, words);
+    let local = git(&["symbolic-ref", "--short", "HEAD"])
+        .ok()
+        .context("--follow needs a branch: check one out")?;
+    let setting = |key: &str| git(&["config", &format!("branch.{local}.{key}")]);
+    let remote = setting("remote").unwrap_or_else(|_| "origin".to_owned());
+    let branch = setting("merge").unwrap_or_else(|_| local.clone());
+    let branch = branch.trim_start_matches("refs/heads/");
+    // Otherwise the worker's first release would be an older commit.
+    ensure!(
+        git(&[
+            "merge-base",
+            "--is-ancestor",
+            "HEAD",
+            &format!("refs/remotes/{remote}/{branch}")
+        ])
+        .is_ok(),
+        "the worker would follow {branch} at {remote}, which lacks this commit: push the application first"
+    );
+    Ok((
+        git(&["config", &format!("remote.{remote}.url")])?,
+        branch.to_owned(),
+    ))
+}

@@ -1,0 +1,200 @@
+//! Tells apart what `app add` takes, and finds its files.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, bail, ensure};
+use windlass_model::model::compose_syntax::ImageName;
+use windlass_model::model::names::Label;
+
+use super::git_context::GitContext;
+use super::{locate, stored};
+use super::locate::{DEPLOYMENT_FOLDERS, FileSearch};
+use crate::app::names::{file_name, folder_of, is_dockerfile, is_yaml, label, normalized, relative};
+use crate::app::options::AppAddition;
+use crate::app::proposal::frameworks;
+use crate::app::words::has_word;
+use crate::app::image;
+use crate::BuiltInFiles;
+
+pub(crate) enum AppRecipe {
+    Compose(PathBuf),
+    Dockerfile { context: PathBuf, file: String },
+    Image(String),
+}
+
+pub(crate) struct AppSource {
+    pub(crate) recipe: AppRecipe,
+    pub(crate) name: Option<Label>,
+    /// The top of its checkout, or else the folder that was given.
+    pub(crate) root: PathBuf,
+    /// The application's own folder there.
+    pub(crate) home: PathBuf,
+    /// Where `root` was cloned from.
+    pub(crate) remote: Option<GitContext>,
+    /// What `--file` could name, beginning with the file that was chosen.
+    pub(crate) candidates: Vec<String>,
+    /// Whether that choice was arbitrary.
+    pub(crate) is_tied: bool,
+}
+
+/// Puts an example or a Git URL's commit into `scratch`. Returns the path to read, unless it is an image.
+pub(crate) fn fetch(
+    text: &str,
+    files: &BuiltInFiles,
+    scratch: &Path,
+) -> Result<(Option<PathBuf>, Option<GitContext>)> {
+    if text == "example:shop" {
+        let example = files.catalog.get_dir("examples/stack/stacks/shop/app");
+        let example = example.context("the program lacks the example")?;
+        let (unpacked, named) = (scratch.join(example.path()), scratch.join("shop"));
+        std::fs::create_dir_all(&unpacked)?;
+        example.extract(scratch)?;
+        std::fs::rename(unpacked, &named)?;
+        return Ok((Some(named), None));
+    }
+    ensure!(
+        !text.starts_with("example:"),
+        "the only example is example:shop"
+    );
+    if let Some(mut remote) = GitContext::parse(text) {
+        let root = remote.check_out(scratch)?;
+        let path = root
+            .join(&remote.folder)
+            .canonicalize()
+            .ok()
+            .filter(|path| path.starts_with(&root));
+        let path = path.with_context(|| format!("{} has no {}", remote.url, remote.folder))?;
+        return Ok((Some(path), Some(remote)));
+    }
+    if Path::new(text).exists() {
+        return Ok((Some(text.into()), None));
+    }
+    ensure!(
+        image::is_reference(text) && !is_yaml(text) && !text.ends_with(".git"),
+        "{text} is no file, folder, Git URL or image"
+    );
+    Ok((None, None))
+}
+
+impl AppSource {
+    pub(crate) fn of_image(image: &str) -> Self {
+        Self {
+            recipe: AppRecipe::Image(image.to_owned()),
+            name: label(ImageName::parse(image).base),
+            root: PathBuf::new(),
+            home: PathBuf::new(),
+            remote: None,
+            candidates: Vec::new(),
+            is_tied: false,
+        }
+    }
+
+    pub(crate) fn at(path: &Path, remote: Option<GitContext>, args: &AppAddition) -> Result<Self> {
+        let dir = if path.is_dir() { path } else { folder_of(path) }.canonicalize()?;
+        let top = stored::root_of(&dir);
+        let home = outside_deployment_folders(&dir, top.as_deref());
+        let search = FileSearch {
+            dir: &dir,
+            is_url: remote.is_some(),
+            has_options: args.describes_application(),
+        };
+        let (candidates, is_tied) = match &args.file {
+            Some(_) if !path.is_dir() => {
+                bail!("with --file, give the folder instead of {}", path.display())
+            }
+            Some(file) => (vec![file.clone()], false),
+            None if path.is_dir() => search.candidates(),
+            None => (vec![file_name(path).to_owned()], false),
+        };
+        let chosen = candidates.first().with_context(|| {
+            format!(
+                "{} has neither a Compose file nor a Dockerfile. {}",
+                path.display(),
+                frameworks::dockerfile_advice(&dir)
+            )
+        })?;
+        let file = normalized(&dir.join(chosen));
+        ensure!(file.is_file(), "{} has no {chosen}", path.display());
+        let root = top.unwrap_or_else(|| home.to_owned());
+        let recipe = if is_dockerfile(file_name(&file)) || args.file.is_some() && !is_yaml(chosen) {
+            let context = context_of(&file, &dir, &root, args)?;
+            AppRecipe::Dockerfile {
+                file: relative(&file, &context),
+                context,
+            }
+        } else {
+            ensure!(
+                args.context.is_none(),
+                "--context needs a Dockerfile: name it with --file"
+            );
+            AppRecipe::Compose(if path.is_dir() {
+                path.join(chosen)
+            } else {
+                path.to_owned()
+            })
+        };
+        Ok(Self {
+            recipe,
+            name: label(file_name(home)),
+            home: home.to_owned(),
+            root,
+            remote,
+            candidates,
+            is_tied,
+        })
+    }
+
+    /// A path as the application's repository has it.
+    pub(crate) fn shown(&self, path: &Path) -> String {
+        let dir = folder_of(path)
+            .canonicalize()
+            .unwrap_or_else(|_| folder_of(path).to_owned());
+        relative(&dir.join(file_name(path)), &self.root)
+    }
+
+    /// Somebody else's repository must not name the owner's files.
+    pub(crate) fn refuse_outside(&self, path: &Path) -> Result<()> {
+        let is_outside = path
+            .canonicalize()
+            .is_ok_and(|real| !real.starts_with(&self.root));
+        ensure!(
+            self.remote.is_none() || !is_outside,
+            "{} leads out of the repository",
+            path.display()
+        );
+        Ok(())
+    }
+}
+
+/// The context of a Dockerfile. `dir` is the folder that was given.
+fn context_of(file: &Path, dir: &Path, root: &Path, args: &AppAddition) -> Result<PathBuf> {
+    let is_own_project =
+        frameworks::is_project(folder_of(file)) && folder_of(file).starts_with(dir);
+    let given = Some(dir).filter(|_| args.file.is_some() && !is_own_project);
+    let context = match &args.context {
+        Some(context) => dir
+            .join(context)
+            .canonicalize()
+            .with_context(|| format!("there is no folder {context}"))?,
+        None => locate::context_of(file, given, root),
+    };
+    Ok(context)
+}
+
+/// `shop` for `shop/docker/alpine`. Outside of Git, only the folder's own name counts.
+fn outside_deployment_folders<'d>(dir: &'d Path, top: Option<&Path>) -> &'d Path {
+    let is_deployment = |dir: &&Path| {
+        file_name(dir)
+            .trim_start_matches('.')
+            .split(['-', '_'])
+            .all(|word| has_word(DEPLOYMENT_FOLDERS, word))
+    };
+    let inner = dir
+        .ancestors()
+        .take_while(|inner| top.map_or_else(|| is_deployment(inner), |top| *inner != top));
+    inner
+        .filter(is_deployment)
+        .last()
+        .and_then(Path::parent)
+        .unwrap_or(dir)
+}
