@@ -13,9 +13,17 @@ use windlass_adapters::store::notifications::StoreExt as _;
 use super::attempt::{NotifyError, SendAttempt, SendOptions, SendRetry};
 use super::audience::PollVerdict;
 use super::http::{self, HttpCall};
+use super::keys::{NeededSecret, TargetKeys, TargetUrl};
 use super::sender::LATE;
 use crate::config::HeartbeatConfig;
 use crate::periodic::PeriodicTask;
+
+/// The heartbeat is no kind of target, but `notify add` treats its keys alike.
+pub const KEYS: TargetKeys = TargetKeys {
+    secrets: &["url"],
+    needed: NeededSecret::Key("url"),
+    url: TargetUrl::Endpoint,
+};
 
 async fn call(config: &HeartbeatConfig, options: &SendOptions) -> Result<(), NotifyError> {
     match test(config, options).await {

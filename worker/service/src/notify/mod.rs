@@ -16,6 +16,7 @@ pub mod committed;
 mod failover;
 pub mod heartbeat;
 mod http;
+pub mod keys;
 pub mod notification;
 pub(crate) mod notifier;
 mod pacing;

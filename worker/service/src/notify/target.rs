@@ -7,12 +7,18 @@ use windlass_model::yaml::At;
 
 use super::address;
 use super::attempt::{NotifyError, SendAttempt};
+use super::keys::TargetKeys;
 use super::notification::Notification;
 
 pub(super) type Sending<'a> = BoxFuture<'a, Result<(), NotifyError>>;
 
 /// Its keys in `worker.yaml`, and its protocol.
 pub(super) trait TargetKind: Sync {
+    /// Which of its keys are secrets.
+    fn keys() -> TargetKeys
+    where
+        Self: Sized;
+
     /// What the types of its keys cannot express. `unencrypted`: the operator allows that.
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake>;
 

@@ -10,6 +10,7 @@ use windlass_model::yaml::At;
 
 use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
@@ -28,6 +29,14 @@ pub(super) struct AppriseTarget {
 }
 
 impl TargetKind for AppriseTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["urls"],
+            needed: NeededSecret::Key("url"),
+            url: TargetUrl::Endpoint,
+        }
+    }
+
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake> {
         one_of("url", self.url.is_some(), self.url_file.is_some())?;
         let mut url = self.url.iter();

@@ -19,6 +19,7 @@ use windlass_model::yaml::At;
 
 use crate::notify::address::is_loopback;
 use crate::notify::attempt::{NotifyError, SendAttempt, SendRetry};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake};
 
@@ -166,6 +167,17 @@ fn may_be_of_recipient(error: &SmtpError) -> bool {
 }
 
 impl TargetKind for EmailTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["password"],
+            needed: NeededSecret::Login {
+                user: "user",
+                password: "password",
+            },
+            url: TargetUrl::Absent,
+        }
+    }
+
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake> {
         let is_name = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
         let is_name = !self.host.is_empty() && self.host.chars().all(is_name);

@@ -11,6 +11,7 @@ use windlass_model::yaml::At;
 use crate::notify::address::below;
 use crate::notify::attempt::SendAttempt;
 use crate::notify::http::{self, HttpCall};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url};
 
@@ -25,6 +26,14 @@ pub(super) struct GotifyTarget {
 }
 
 impl TargetKind for GotifyTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["token"],
+            needed: NeededSecret::Key("token"),
+            url: TargetUrl::Server,
+        }
+    }
+
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake> {
         check_url(&self.url, unencrypted)
     }

@@ -12,6 +12,7 @@ use windlass_model::yaml::At;
 use crate::notify::address::below;
 use crate::notify::attempt::SendAttempt;
 use crate::notify::http::{self, HttpCall};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url};
 
@@ -30,6 +31,14 @@ pub(super) struct MatrixTarget {
 }
 
 impl TargetKind for MatrixTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["token"],
+            needed: NeededSecret::Key("token"),
+            url: TargetUrl::Server,
+        }
+    }
+
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake> {
         if !self.room.starts_with('!') {
             let hint = "copy the id from the room's settings, in quotes: `\"!abc:example.org\"`";

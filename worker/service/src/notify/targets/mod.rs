@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::attempt::{NotifyError, SendAttempt, SendOptions, ServedRecipients};
+use super::keys::TargetKeys;
 use super::notification::Notification;
 use super::target::{TargetKind, TargetMistake};
 
@@ -26,6 +27,14 @@ macro_rules! kinds {
         }
 
         pub const KINDS: &[&str] = &[$(stringify!($key)),*];
+
+        /// What one of `KINDS` declares about its keys.
+        pub fn keys_of(kind: &str) -> Option<TargetKeys> {
+            match kind {
+                $(stringify!($key) => Some(<$key::$kind as TargetKind>::keys()),)*
+                _ => None,
+            }
+        }
 
         impl TargetConfig {
             fn kinds(&self) -> Vec<(&'static str, &dyn TargetKind)> {

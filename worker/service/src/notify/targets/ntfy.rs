@@ -10,6 +10,7 @@ use windlass_model::yaml::At;
 
 use crate::notify::attempt::SendAttempt;
 use crate::notify::http::{self, HttpCall};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
@@ -28,6 +29,14 @@ pub(super) struct NtfyTarget {
 }
 
 impl TargetKind for NtfyTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["token"],
+            needed: NeededSecret::Key("topic"),
+            url: TargetUrl::ServerOr("https://ntfy.sh"),
+        }
+    }
+
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake> {
         check_url(&self.url, unencrypted)?;
         // Sent to a topic's address, the JSON would be published as it is.

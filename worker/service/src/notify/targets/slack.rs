@@ -9,6 +9,7 @@ use serde_json::json;
 
 use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake};
 
@@ -24,6 +25,14 @@ pub(super) struct SlackTarget {
 }
 
 impl TargetKind for SlackTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["url"],
+            needed: NeededSecret::Key("url"),
+            url: TargetUrl::Endpoint,
+        }
+    }
+
     fn check(&self, _: bool) -> Result<(), TargetMistake> {
         Ok(())
     }

@@ -11,6 +11,7 @@ use windlass_model::yaml::At;
 use crate::notify::address::below;
 use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url};
 
@@ -29,6 +30,14 @@ pub(super) struct TelegramTarget {
 }
 
 impl TargetKind for TelegramTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["token"],
+            needed: NeededSecret::Key("token"),
+            url: TargetUrl::Server,
+        }
+    }
+
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake> {
         let mut url = self.url.iter();
         url.try_for_each(|url| check_url(url, unencrypted))

@@ -19,6 +19,7 @@ use windlass_model::yaml::At;
 
 use crate::notify::attempt::{NotifyError, SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
+use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
@@ -78,6 +79,14 @@ impl WebhookTarget {
 }
 
 impl TargetKind for WebhookTarget {
+    fn keys() -> TargetKeys {
+        TargetKeys {
+            secrets: &["secret"],
+            needed: NeededSecret::Key("url"),
+            url: TargetUrl::Endpoint,
+        }
+    }
+
     fn check(&self, unencrypted: bool) -> Result<(), TargetMistake> {
         one_of("url", self.url.is_some(), self.url_file.is_some())?;
         if let Some(url) = &self.url {

@@ -4,5 +4,6 @@ mod changes;
 mod claims;
 mod config;
 mod fixture;
+mod keys;
 mod outbox;
 mod pacing;
