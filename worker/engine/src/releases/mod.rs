@@ -5,6 +5,8 @@ mod backlog;
 mod choice;
 mod files;
 mod record;
+mod reports;
+mod search;
 #[cfg(test)]
 mod simulation;
 mod state;
@@ -14,5 +16,7 @@ pub use backlog::{BranchHistory, RENEWAL_TRAILER, ReleaseBacklog};
 pub use choice::{BranchHead, RollCause, RollChoice, RollPurpose, choices};
 pub use files::{EarlierFiles, RolledFiles, area_of, stack_of};
 pub use record::{NodeReleases, PlannedTurns, ReleaseRecord, TrialVerdict};
+pub use reports::{ReleaseEvidence, ReportSummary, ReportedResult, failure_index};
+pub use search::{ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason};
 pub use state::{AppChange, LeftOutReason, ReleaseState, VersionStatus};
 pub use trust::is_credible;

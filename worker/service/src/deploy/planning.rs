@@ -11,7 +11,8 @@ use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{self, Outline, Plan, PlanValueExt as _};
 use windlass_engine::releases::{
-    self, BranchHead, ReleaseState, RollCause, RollChoice, RollPurpose, RolledFiles,
+    self, BranchHead, ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason, ReleaseState,
+    RollCause, RollChoice, RollPurpose, RolledFiles,
 };
 use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::codes::plan as plan_codes;
@@ -38,16 +39,11 @@ use crate::pipeline::error::{EventError, of_git};
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use crate::roll::{observe, rolling_task};
 
-/// How often planning begins again because the nodes differ from what it had assumed.
-const READINGS: usize = 3;
-
-/// What became of one choice of files.
-enum Tried<N> {
-    Taken(PlanResult<N>),
-    /// With the result that stands if no other choice is left.
-    PassedOver(PlanResult<N>),
-    /// The nodes' state leads to these choices instead.
-    Outdated(Vec<RollChoice>),
+/// What planning has found out about one choice of files.
+struct Tried<N> {
+    finding: ChoiceFinding,
+    /// The result if the search ends with this choice.
+    result: PlanResult<N>,
 }
 
 pub(super) struct Planning<'a, F> {
@@ -72,23 +68,23 @@ impl<F: Fleet> Planning<'_, F> {
         };
         tracing::debug!(cluster = %self.cluster, "fetched");
         let seen = (self.releases.seen().state, Vec::new());
-        let mut choices = self.choices(seen, &head, cause).await?;
-        'reading: for _ in 0..READINGS {
-            let mut result = PlanResult::Nothing;
-            for choice in &choices {
-                match Box::pin(self.try_choice(choice, &choices, &head, cause)).await? {
-                    Tried::Taken(result) => return Ok(result),
-                    Tried::PassedOver(reason) => result = reason,
-                    Tried::Outdated(found) => {
-                        choices = found;
-                        continue 'reading;
-                    }
+        let mut search = ChoiceSearch::new(self.choices(seen, &head, cause).await?);
+        let mut last = PlanResult::Nothing;
+        while let Some(choice) = search.current().cloned() {
+            let Tried { finding, result } =
+                Box::pin(self.try_choice(&choice, &search, &head, cause)).await?;
+            last = match search.judge(finding) {
+                ChoiceVerdict::Roll | ChoiceVerdict::Refuse => return Ok(result),
+                ChoiceVerdict::RollQuietly => return self.omit_report(result, &choice).await,
+                ChoiceVerdict::PassOver(PassOverReason::NothingToCatchUp) => PlanResult::Nothing,
+                ChoiceVerdict::PassOver(_) | ChoiceVerdict::StartAgain => result,
+                ChoiceVerdict::GiveUp => {
+                    let why = "the nodes' releases keep changing";
+                    return Err(EventError::Retry(why.to_owned()));
                 }
-            }
-            return Ok(result);
+            };
         }
-        let why = "the nodes' releases keep changing";
-        Err(EventError::Retry(why.to_owned()))
+        Ok(last)
     }
 
     async fn choices(
@@ -109,7 +105,7 @@ impl<F: Fleet> Planning<'_, F> {
     async fn try_choice(
         &self,
         choice: &RollChoice,
-        all: &[RollChoice],
+        search: &ChoiceSearch,
         head: &str,
         cause: RollCause,
     ) -> Result<Tried<F::Nodes>, EventError> {
@@ -122,7 +118,8 @@ impl<F: Fleet> Planning<'_, F> {
         let snapshot = source.snapshot_of(&choice.files).await?;
         let prepared = self.prepare(snapshot, log_in).await?;
         let Some((rendered, nodes)) = prepared.sound().zip(nodes) else {
-            return Ok(Tried::PassedOver(refused(&prepared)));
+            let (finding, result) = (ChoiceFinding::Invalid, refused(&prepared));
+            return Ok(Tried { finding, result });
         };
         let (nodes, model, last) = (nodes?, &rendered.model, releases.last_roll().await?);
         tracing::debug!(cluster = %self.cluster, "checked");
@@ -139,27 +136,38 @@ impl<F: Fleet> Planning<'_, F> {
         if let Some(reading) = &reading {
             let seen = (reading.state(), reading.running());
             let found = self.choices(seen, head, cause).await?;
-            if found != all {
-                return Ok(Tried::Outdated(found));
+            if let Some(finding) = search.outdated_by(&found) {
+                let result = PlanResult::Nothing;
+                return Ok(Tried { finding, result });
             }
         }
         let answers = (nodes, observed, fences);
-        let mut planned = match Box::pin(self.plan_choice(prepared, answers, (choice, head, cause)))
-            .await?
-        {
-            PlanResult::Planned(planned) => planned,
-            ended if choice.purpose == RollPurpose::CatchUp => return Ok(Tried::PassedOver(ended)),
-            ended => return Ok(Tried::Taken(ended)),
-        };
-        let is_idle = planned.plan.turns.is_empty() && abandoned.is_none();
-        planned.abandoned = abandoned;
-        planned.releases = reading.map(|reading| (reading, choice.clone()));
-        Ok(match choice.purpose {
-            RollPurpose::CatchUp if is_idle => Tried::PassedOver(PlanResult::Nothing),
-            RollPurpose::Upkeep if is_idle && !self.needs_report(&choice.files.commit).await? => {
-                Tried::Taken(PlanResult::Idle(planned))
+        let mut result =
+            Box::pin(self.plan_choice(prepared, answers, (choice, head, cause))).await?;
+        let finding = match &mut result {
+            PlanResult::Planned(planned) => {
+                planned.abandoned = abandoned;
+                planned.releases = reading.map(|reading| (reading, choice.clone()));
+                match planned.plan.turns.is_empty() && planned.abandoned.is_none() {
+                    true => ChoiceFinding::Idle,
+                    false => ChoiceFinding::HasWork,
+                }
             }
-            _ => Tried::Taken(PlanResult::Planned(planned)),
+            _ => ChoiceFinding::Refused,
+        };
+        Ok(Tried { finding, result })
+    }
+
+    /// Marks a plan without turns as idle, unless this worker needs its report.
+    async fn omit_report(
+        &self,
+        result: PlanResult<F::Nodes>,
+        choice: &RollChoice,
+    ) -> Result<PlanResult<F::Nodes>, EventError> {
+        let needs_report = self.needs_report(&choice.files.commit).await?;
+        Ok(match result {
+            PlanResult::Planned(planned) if !needs_report => PlanResult::Idle(planned),
+            result => result,
         })
     }
 

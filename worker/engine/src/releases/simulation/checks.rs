@@ -2,7 +2,7 @@
 
 use super::world::{Bug, World};
 use crate::follower::{ReleaseOutcome, ReleaseStage};
-use crate::releases::{RollCause, TrialVerdict};
+use crate::releases::{ReportedResult, RollCause, TrialVerdict};
 
 const MOST_ROLLS: usize = 40;
 
@@ -15,6 +15,7 @@ pub(super) enum Violation {
     WrongVersion,
     CommitDivided,
     FalseStatus,
+    WrongReport,
 }
 
 pub(super) fn play(script: &[impl AsRef<str>], bug: Option<Bug>) -> Result<World, Violation> {
@@ -25,6 +26,7 @@ pub(super) fn play(script: &[impl AsRef<str>], bug: Option<Bug>) -> Result<World
     settle(&mut world)?;
     check_nodes(&world)?;
     check_statuses(&world)?;
+    check_reports(&world)?;
     Ok(world)
 }
 
@@ -100,4 +102,18 @@ fn check_statuses(world: &World) -> Result<(), Violation> {
         require(is_true, Violation::FalseStatus)?;
     }
     Ok(())
+}
+
+/// A status never names a report that says the opposite.
+fn check_reports(world: &World) -> Result<(), Violation> {
+    let has_succeeded = |id: i64| {
+        let mut reports = world.reports.iter();
+        reports.any(|it| it.id == id && it.result == ReportedResult::Succeeded)
+    };
+    let agree = world.versions.iter().all(|version| match version.status {
+        Some(ReleaseStage::Released(ReleaseOutcome::Live(Some(id)))) => has_succeeded(id),
+        Some(ReleaseStage::Released(ReleaseOutcome::Failed(Some(id)))) => !has_succeeded(id),
+        _ => true,
+    });
+    require(agree, Violation::WrongReport)
 }

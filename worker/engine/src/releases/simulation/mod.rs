@@ -1,5 +1,6 @@
 //! Plays histories of two followed applications on three nodes with three workers. The followers,
-//! the choices and the record are the real ones; Git, the queue and the rolls are models.
+//! the choices and their verdicts, the record and the releases' outcomes are the real ones; Git,
+//! the queue, the rolls and their reports are models.
 
 mod branch;
 mod checks;

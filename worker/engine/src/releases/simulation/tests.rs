@@ -5,6 +5,8 @@ use super::branch::CLUSTER;
 use super::checks::{Violation, play};
 use super::script;
 use super::world::{Bug, World};
+use crate::follower::ReleaseOutcome::{Failed, Live};
+use crate::follower::ReleaseStage::Released;
 use crate::releases::{AppChange, LeftOutReason, RollCause, RolledFiles, choices};
 
 const HISTORIES: u64 = 10_000;
@@ -56,6 +58,27 @@ fn scripts_end_with_their_versions() {
         let (expected, script) = line.split_once(": ").unwrap();
         let [shop, wiki] = played(script).nodes.contents[0].tree.versions;
         assert_eq!(format!("{shop} {wiki}"), expected, "{script}");
+    }
+}
+
+#[test]
+fn invalid_choices_are_passed_over_and_statuses_name_their_reports() {
+    for (script, outcomes) in [
+        // Only the report tells the follower that it need not wait for the roll.
+        (
+            "push shop invalid, follow 0, roll 0, push shop good",
+            vec![Failed(Some(1)), Live(Some(2))],
+        ),
+        // The wiki is invalid without the failed shop, so the second roll takes both.
+        (
+            "push shop bad, follow 0, roll 0, push wiki needs-shop, follow 0, roll 0, roll 0, push shop good",
+            vec![Failed(Some(2)), Live(Some(3)), Live(Some(3))],
+        ),
+    ] {
+        let world = played(script);
+        let found = Vec::from_iter(world.versions[1..].iter().map(|it| it.status));
+        let expected = Vec::from_iter(outcomes.into_iter().map(|it| Some(Released(it))));
+        assert_eq!(found, expected, "{script}");
     }
 }
 

@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use windlass_model::ids::Digest;
+
 use super::branch::{APPS, Branch, FOLDERS, Tree, position};
 use super::nodes::{Content, Nodes};
 use crate::follower::{
@@ -10,8 +12,9 @@ use crate::follower::{
     ReleaseStage,
 };
 use crate::releases::{
-    ReleaseRecord, ReleaseState, RollCause, RollChoice, RollPurpose, RolledFiles, TrialVerdict,
-    choices,
+    ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason, ReleaseEvidence, ReleaseRecord,
+    ReleaseState, ReportSummary, ReportedResult, RollCause, RollChoice, RollPurpose, RolledFiles,
+    TrialVerdict, choices,
 };
 
 const POLL: Duration = Duration::from_secs(10);
@@ -31,8 +34,17 @@ pub(super) enum Bug {
 pub(super) struct Version {
     pub(super) app: usize,
     pub(super) quality: TrialVerdict,
+    /// Its definitions are valid only beside this version of shop, or a later one.
+    needs_shop: u8,
     pub(super) has_run: bool,
     pub(super) status: Option<ReleaseStage>,
+}
+
+/// The choice that a worker rolls.
+struct Chosen {
+    choice: RollChoice,
+    target: Content,
+    is_reported: bool,
 }
 
 pub(super) struct World {
@@ -45,6 +57,10 @@ pub(super) struct World {
     pub(super) queue: VecDeque<RollCause>,
     followers: [[AppFollower<usize, ()>; 2]; 3],
     notes: [ReleaseRecord; 3],
+    /// The state that each worker has read on the nodes last.
+    seen: [ReleaseState; 3],
+    /// The reports of all workers, the newest first. Their ids count from 1.
+    pub(super) reports: Vec<ReportSummary>,
     quarantine: Vec<Content>,
     checkout: usize,
     now: Duration,
@@ -84,6 +100,8 @@ impl World {
             queue: VecDeque::new(),
             followers: [(); 3].map(|()| followers()),
             notes: Default::default(),
+            seen: Default::default(),
+            reports: Vec::new(),
             quarantine: Vec::new(),
             checkout: 0,
             now: Duration::ZERO,
@@ -102,6 +120,12 @@ impl World {
             ["push", name, "good"] => self.push(app(name), TrialVerdict::Passed),
             ["push", name, "bad"] => self.push(app(name), TrialVerdict::Failed),
             ["push", name, "waits"] => self.push(app(name), TrialVerdict::Waits),
+            ["push", name, "invalid"] => {
+                self.push_needing(app(name), TrialVerdict::Failed, u8::MAX)
+            }
+            ["push", "wiki", "needs-shop"] => {
+                self.push_needing(1, TrialVerdict::Passed, self.upstream(0))
+            }
             ["follow", worker] => self.follow(position(worker)),
             ["roll", worker] => self.roll(position(worker), None),
             ["crash", worker, turns] => {
@@ -111,6 +135,7 @@ impl World {
             ["wipe", worker] => {
                 self.followers[position(worker)] = followers();
                 self.notes[position(worker)] = ReleaseRecord::default();
+                self.seen[position(worker)] = ReleaseState::default();
             }
             ["leave", node] => self.nodes.leave(position(node)),
             ["return"] => self.nodes.come_back(),
@@ -130,10 +155,15 @@ impl World {
     }
 
     fn push(&mut self, app: usize, quality: TrialVerdict) {
+        self.push_needing(app, quality, 0);
+    }
+
+    fn push_needing(&mut self, app: usize, quality: TrialVerdict, needs_shop: u8) {
         self.wanted[app] = self.versions.len() as u8;
         self.versions.push(Version {
             app,
             quality,
+            needs_shop,
             has_run: false,
             status: None,
         });
@@ -213,6 +243,7 @@ impl World {
                 answer = self.answer(app, &effect, &state);
             }
         }
+        self.seen[worker] = state;
     }
 
     fn answer(
@@ -257,7 +288,7 @@ impl World {
     fn judge(&self, commit: usize, version: usize, state: &ReleaseState) -> ReleaseOutcome {
         let Version { app, status, .. } = self.versions[version];
         let has = |live: &str| self.branch.trees[position(live)].versions[app] == version as u8;
-        let head = self.branch.head().to_string();
+        let (own, head) = (commit.to_string(), self.branch.head().to_string());
         let is_ancestor = || {
             state
                 .live
@@ -270,24 +301,55 @@ impl World {
                 Some(Bug::FailureIsFinal),
                 Some(ReleaseStage::Released(ReleaseOutcome::Failed(_))),
             ) => ReleaseOutcome::Failed(None),
-            _ => state
-                .version_status((&commit.to_string(), &head), FOLDERS[app], has)
-                .outcome(),
+            _ => {
+                let evidence = ReleaseEvidence {
+                    status: state.version_status((&own, &head), FOLDERS[app], has),
+                    commit: &own,
+                    live: state.live.as_ref().map(|live| live.commit.as_str()),
+                    reports: &self.reports,
+                    obstacle: self.refusal_of(commit),
+                };
+                evidence.outcome()
+            }
         }
+    }
+
+    /// The id of the latest report, if that refuses invalid definitions which contain this commit.
+    fn refusal_of(&self, commit: usize) -> Option<i64> {
+        let last = self.reports.first()?;
+        (last.bundle.is_none() && position(&last.commit) >= commit).then_some(last.id)
+    }
+
+    fn report(&mut self, commit: String, bundle: Option<Digest>, result: ReportedResult) {
+        let report = ReportSummary {
+            id: self.reports.len() as i64 + 1,
+            commit,
+            bundle,
+            result,
+        };
+        self.reports.insert(0, report);
     }
 
     /// Takes the next event, or checks for drift. A worker that dies leaves its event in the queue.
     pub(super) fn roll(&mut self, worker: usize, dies_after: Option<usize>) {
         let cause = self.queue.pop_front().unwrap_or(RollCause::DriftCheck);
-        let Some((choice, target)) = self.choose(worker, cause) else {
+        let Some(chosen) = self.choose(worker, cause) else {
             return;
         };
+        let (choice, target) = (chosen.choice, chosen.target);
         let (turns, files) = (self.nodes.plan(target), choice.files.clone());
         let (bundle, has_turns) = (turns.bundle, !turns.targets.is_empty());
         let mut record = self
             .record(worker)
             .before_roll(&self.nodes.up, choice, turns);
         let verdict = self.quality(target.tree);
+        if chosen.is_reported && dies_after.is_none() {
+            let result = match verdict {
+                TrialVerdict::Passed => ReportedResult::Succeeded,
+                _ => ReportedResult::Failed,
+            };
+            self.report(files.commit.clone(), Some(bundle), result);
+        }
         if has_turns {
             self.take_turns(target, files, dies_after.unwrap_or(3));
         }
@@ -303,28 +365,71 @@ impl World {
         self.store(worker, &record);
     }
 
-    fn choose(&self, worker: usize, cause: RollCause) -> Option<(RollChoice, Content)> {
+    /// The worker begins with the state that it has seen last, which other rolls may have changed.
+    fn choose(&mut self, worker: usize, cause: RollCause) -> Option<Chosen> {
         let (state, head) = (self.state(worker), self.branch.head().to_string());
-        let cause = match (self.bug, cause) {
-            (Some(Bug::NoCatchUp), RollCause::FollowUp) if state.left_out.len() == 1 => {
-                return None;
-            }
-            _ => cause,
-        };
-        for choice in choices(&state, &self.nodes.running(), &self.branch, &head, cause) {
+        let is_dropped = cause == RollCause::FollowUp && state.left_out.len() == 1;
+        if self.bug == Some(Bug::NoCatchUp) && is_dropped {
+            return None;
+        }
+        let fresh = choices(&state, &self.nodes.running(), &self.branch, &head, cause);
+        let mut search = ChoiceSearch::new(match self.seen[worker] == state {
+            true => fresh.clone(),
+            false => choices(&self.seen[worker], &[], &self.branch, &head, cause),
+        });
+        self.seen[worker] = state;
+        while let Some(choice) = search.current().cloned() {
             let target = Content {
                 tree: self.branch.compose(&choice.files),
                 certificate: self.certificate,
             };
-            let is_idle = self.nodes.contents.iter().all(|it| *it == target);
-            let is_refused = self.quarantine.contains(&target) && cause != RollCause::Retry;
-            match choice.purpose {
-                RollPurpose::CatchUp if is_idle || self.bug == Some(Bug::NoCatchUp) => {}
-                RollPurpose::Deploy | RollPurpose::Upkeep if is_refused => return None,
-                _ => return Some((choice, target)),
+            let finding = match self.is_valid(target.tree) {
+                true => search.outdated_by(&fresh),
+                false => Some(ChoiceFinding::Invalid),
+            };
+            let finding = finding.unwrap_or_else(|| self.examine_plan(&choice, target, cause));
+            let verdict = search.judge(finding);
+            match verdict {
+                ChoiceVerdict::Roll | ChoiceVerdict::RollQuietly => {
+                    return Some(Chosen {
+                        choice,
+                        target,
+                        is_reported: verdict == ChoiceVerdict::Roll,
+                    });
+                }
+                ChoiceVerdict::Refuse => return None,
+                ChoiceVerdict::PassOver(PassOverReason::Invalid) if search.current().is_none() => {
+                    self.report(choice.files.commit, None, ReportedResult::Other);
+                }
+                ChoiceVerdict::PassOver(_) | ChoiceVerdict::StartAgain => {}
+                ChoiceVerdict::GiveUp => panic!("no node changes while a worker plans"),
             }
         }
         None
+    }
+
+    fn is_valid(&self, tree: Tree) -> bool {
+        let needs = tree
+            .versions
+            .map(|it| self.versions[usize::from(it)].needs_shop);
+        needs.into_iter().all(|shop| shop <= tree.versions[0])
+    }
+
+    fn examine_plan(
+        &self,
+        choice: &RollChoice,
+        target: Content,
+        cause: RollCause,
+    ) -> ChoiceFinding {
+        let is_exempt = cause == RollCause::Retry || choice.purpose == RollPurpose::Alone;
+        let is_skipped = self.bug == Some(Bug::NoCatchUp) && choice.purpose == RollPurpose::CatchUp;
+        if self.quarantine.contains(&target) && !is_exempt {
+            ChoiceFinding::Refused
+        } else if is_skipped || self.nodes.contents.iter().all(|it| *it == target) {
+            ChoiceFinding::Idle
+        } else {
+            ChoiceFinding::HasWork
+        }
     }
 
     pub(super) fn quality(&self, tree: Tree) -> TrialVerdict {

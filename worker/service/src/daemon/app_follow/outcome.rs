@@ -1,15 +1,14 @@
-//! Reads what became of a release. The nodes tell whether it runs, and the reports only why not.
+//! Reads what the nodes and the reports say about a release. `engine/releases` decides.
 
 use anyhow::Result;
 use jiff::Timestamp;
 use windlass_adapters::git::source::GitSourceExt as _;
-use windlass_adapters::store::reports::Report;
 use windlass_engine::follower::ReleaseOutcome;
-use windlass_engine::releases::VersionStatus;
+use windlass_engine::releases::{ReleaseEvidence, VersionStatus};
 
 use super::context::FollowContext;
 use crate::daemon::follow::fate::{self, CommitFate};
-use crate::deploy::releases::report_of;
+use crate::deploy::releases::summarize;
 use crate::roll::cluster_survey::SurveyCacheExt as _;
 use crate::roll::progress::AwaitedCertificate;
 
@@ -34,8 +33,20 @@ pub(super) async fn of_release(
             text(other).is_some_and(|it| it.contains(&version) || Some(it) == text(&commit))
         };
         let status = state.version_status((&commit, &head), &file, has_version);
-        let live = state.live.as_ref().map(|live| live.commit.as_str());
-        with_report(status, (&commit, live), &head, &reports)
+        let is_replaced = status == VersionStatus::Replaced;
+        let obstacle = match fate::of_commit(&commit, &head, is_replaced, &reports) {
+            CommitFate::Failed(report) => Some(report.id),
+            _ => None,
+        };
+        let summaries = summarize(&reports);
+        let evidence = ReleaseEvidence {
+            status,
+            commit: &commit,
+            live: state.live.as_ref().map(|live| live.commit.as_str()),
+            reports: &summaries,
+            obstacle,
+        };
+        evidence.outcome()
     });
     Ok(match outcome.await? {
         ReleaseOutcome::Live(report) if awaits_certificate(context, stack, report) => {
@@ -55,31 +66,4 @@ fn awaits_certificate(context: &FollowContext, stack: &str, report: Option<i64>)
             if name.as_str() == stack && !progress.is_stalled(Timestamp::now())
     );
     is_missing || (context.config.acme.is_some() && report > progress.seen)
-}
-
-fn with_report(
-    status: VersionStatus<'_>,
-    (commit, live): (&str, Option<&str>),
-    head: &str,
-    reports: &[Report],
-) -> ReleaseOutcome {
-    let id = |report: &Report| report.id;
-    let success = |of: &str| {
-        let mut successes = reports.iter().filter(|it| fate::has_succeeded(it));
-        successes.rfind(|report| report.commit == of).map(id)
-    };
-    let is_replaced = status == VersionStatus::Replaced;
-    match (status, fate::of_commit(commit, head, is_replaced, reports)) {
-        (VersionStatus::Live, _) => {
-            ReleaseOutcome::Live(success(commit).or_else(|| success(live?)))
-        }
-        (VersionStatus::LeftOut(change), _) if !change.is_untried() => {
-            ReleaseOutcome::Failed(report_of(change, reports).map(id))
-        }
-        // A refused commit never reaches the nodes.
-        (VersionStatus::Open | VersionStatus::Replaced, CommitFate::Failed(report)) => {
-            ReleaseOutcome::Failed(Some(report.id))
-        }
-        (status, _) => status.outcome(),
-    }
 }

@@ -4,9 +4,11 @@ mod notes;
 mod reading;
 mod secret_values;
 mod seen;
+mod summaries;
 mod tracker;
 
 pub(super) use reading::ReleaseReading;
 pub(super) use secret_values::DecryptedHistory;
 pub(crate) use seen::SeenReleases;
+pub(crate) use summaries::summarize;
 pub(crate) use tracker::{ReleaseTracker, cause_of, report_of};
