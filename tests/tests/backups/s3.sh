@@ -58,12 +58,12 @@ a_copy_and_its_kit() {
     windlass backup kit ../kit
     says 'not opened the copy'
     windlass roll --yes
+    check fails windlass backup kit --check ../kit
     git remote remove origin
     revoked_without_a_worker
     strip -o "$WINDLASS_WORKER_PROGRAM" "$PROGRAM"
     windlass worker install vps1 --yes --no-acme
     git push
-    check fails windlass backup kit --check ../kit
     windlass backup now
     says copied
     check status_mentions 'has not been tested'
