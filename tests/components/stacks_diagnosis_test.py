@@ -168,7 +168,7 @@ class Logs(Tables):
 class Data(Tables):
     def test_only_databases_get_a_warning(self) -> None:
         rows = [
-            ("a folder", Finding("/app/var/db", Evidence.DATABASE), ["windlass app set shop --volume web-db:/app/var/db"]),
+            ("a folder", Finding("/app/var/db", Evidence.DATABASE), ["windlass app set shop --volume ./web-db:/app/var/db"]),
             ("a hostile name", Finding("/a b;c", Evidence.DATABASE), ["windlass run stacks move shop"]),
             ("a volume would hide the code", Finding("/app/a.db", Evidence.FILE_AMONG_CODE), []),
         ]

@@ -16,6 +16,7 @@ const APPLICATION_CHECKS: [&str; 3] = [
     "`at` of the task gc",
     "the program and the stacks can be read",
 ];
+const JOB_STEPS: &str = "journalctl --sync && journalctl -o cat -t windlass-stacks | grep -E 'notes: (running|skipping) migrate'";
 const LOGS: &str = "for id in $(docker ps --all --quiet); do
     docker ps --all --filter id=$id --format '--- {{.Names}}: {{.Status}}'; docker logs --tail 15 $id 2>&1
 done";
@@ -25,13 +26,14 @@ done";
 fn a_push_deploys_an_application_and_a_bad_release_is_rolled_back() -> Result<()> {
     let mut platform = Platform::new(&[NODE], &["galera"], &["databases", "db-proxy"])?;
     platform.patience = PATIENCE;
-    let steps: [(&str, Step); 6] = [
+    let steps: [(&str, Step); 7] = [
         ("the node is set up", set_up),
         ("the images are pushed", push_images),
         ("release 1 is deployed", deploy),
         ("release 2 migrates", migrate),
         ("a file of nginx changes", change_file),
         ("a crashing release is rolled back", roll_back),
+        ("release 1 returns without its migration", go_back),
     ];
     for (name, step) in steps {
         let start = Instant::now();
@@ -119,6 +121,24 @@ fn roll_back(platform: &Platform) -> Result<()> {
     let after = platform.fetch(NODE, "notes", "/notes", &[])?;
     ensure!(after == before, "{before} became {after}");
     a_note_is_processed(platform, "a note after the rollback", "2")
+}
+
+/// The new variable makes it a job that no node has finished.
+fn go_back(platform: &Platform) -> Result<()> {
+    let runs = platform.home().sh(JOB_STEPS)?;
+    ensure!(runs.contains("notes: running migrate"), "{runs}");
+    let variables = "CURRENCY: EUR\n    REDIS_URL:";
+    platform
+        .cluster
+        .replace("stacks/notes/compose.yaml", "REDIS_URL:", variables)?;
+    let report = platform.outcome(&platform.retag_image("notes", "django", "1")?)?;
+    ensure!(report.outcome == "rolled-out", "{}", report.text);
+    serves(platform, "1")?;
+    let steps = platform.home().sh(JOB_STEPS)?;
+    let added = steps.strip_prefix(&runs).map(str::trim);
+    let skipped = "notes: skipping migrate, because it has run for a newer release";
+    ensure!(added == Some(skipped), "{steps}");
+    Ok(())
 }
 
 fn is_idle(platform: &Platform) -> bool {

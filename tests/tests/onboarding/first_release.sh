@@ -69,7 +69,7 @@ END
     corrects 'listens only on 127.0.0.1:3000' 'windlass app env notes HOST=0.0.0.0'
     push
     [ "$(visit notes /)" = kept ]
-    said 'warning: notes: web has written a database in /home/node/db.*--volume web-db:/home/node/db'
+    said 'warning: notes: web has written a database in /home/node/db.*--volume ./web-db:/home/node/db'
 }
 
 a_host_a_path_and_no_tables() {

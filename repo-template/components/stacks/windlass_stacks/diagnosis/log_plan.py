@@ -120,7 +120,7 @@ def _of_volume(service: Service, report: list[str], around: Surroundings) -> Dia
         return Diagnosis(f"{seen} and has files: `chown` {found[0].source} on the node", "", True, is_from_log=True)
     # The next start would fail at the next volume.
     empty = {each.target: each.source.removeprefix(f"{service.stack}_") for each in around.closed_volumes if each.is_empty}
-    return Diagnosis(seen, volume_command(service, empty, prefix="./"), True, is_from_log=True)
+    return Diagnosis(seen, volume_command(service, empty), True, is_from_log=True)
 
 
 def _server(*texts: str) -> str:

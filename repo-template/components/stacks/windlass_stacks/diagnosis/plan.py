@@ -43,10 +43,10 @@ def has_lasted(before: Sample, now: Sample) -> bool:
     return is_same and seconds >= REST and has_rested and not (before.is_sleeping or now.is_sleeping)
 
 
-def volume_command(service: Service, volumes: dict[str, str], prefix: str = "") -> str:
-    """`volumes` has words for the name of each path's volume. With the prefix `./` they become data folders."""
+def volume_command(service: Service, volumes: dict[str, str]) -> str:
+    """`volumes` has words for the name of each path's volume. They become data folders, which any user can write to."""
     names = {path: "-".join(re.findall("[a-z0-9]+", words.lower())) for path, words in volumes.items()}
-    options = [word for path, name in names.items() for word in ("--volume", f"{prefix}{name}:{path}")]
+    options = [word for path, name in names.items() for word in ("--volume", f"./{name}:{path}")]
     return set_command(service, *options, *_selection(service))
 
 

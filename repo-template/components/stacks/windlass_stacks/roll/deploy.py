@@ -213,6 +213,8 @@ def _deploy_together(workers: list[Update], stacks: list[Stack]) -> None:
 def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> None:
     # A rollback runs no job, so it need not query which have finished.
     is_finished_job = not is_rollback() and updates.is_finished_job(update)
+    if is_finished_job:
+        jobs.remember_finished(update.service, update.wanted)
     try:
         if update.service.kind in ("published", "internal"):
             handover.tidy(update.service, update.name, stacks)
@@ -253,7 +255,7 @@ def _forget_records(stacks: list[Stack]) -> None:
             records.forget(record)
     consent.forget_removed([stack.name for stack in stacks])
     in_use = {records.name_of("image", service.compose.image) for stack in stacks for service in stack.services}
-    for kind in ("image", "job", image_facts.RECORD):
+    for kind in ("image", "job", jobs.HISTORY_RECORD, image_facts.RECORD):
         for record in retention.outdated_records(records.newest_first(kind), stacks, in_use):
             records.forget(record)
     for record in retention.outdated_logs(records.newest_first(logs.RECORD), stacks, datetime.now(UTC)):
