@@ -3,14 +3,16 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
 use windlass_model::model::names::Label;
-use windlass_operations::app::{AppAddition, AppRelease, add, own_checkout, release};
+use windlass_operations::app::{
+    AddOptions, AppRelease, GeneratedVariable, SourceOptions, add, own_checkout, release,
+};
 
 use super::app_commands::{self, EverydayCommand};
 use super::app_options::AppOptionArgs;
-use super::app_variables::{check_names, secret};
+use super::app_variables::{pairs, secret, variables};
 use super::options::Global;
 use super::output::Output;
 use super::session::Session;
@@ -135,52 +137,47 @@ pub(super) fn run(
     Ok(Exit::Done.into())
 }
 
-fn addition(output: &Output, args: AppAddArgs) -> Result<AppAddition> {
-    let pair = |text: &String| {
-        let (name, value) = text
-            .split_once('=')
-            .context("write NAME=VALUE after --env and --build-arg")?;
-        Ok((name.to_owned(), value.to_owned()))
-    };
-    let environment: Vec<_> = args.env.iter().map(pair).collect::<Result<_>>()?;
-    let generated = args.generate.iter().map(|text| match text.split_once(':') {
-        None => Ok((text.clone(), false)),
-        Some((name, length @ ("32" | "64"))) => Ok((name.to_owned(), length == "64")),
-        Some(_) => bail!("write --generate NAME or NAME:64"),
+fn addition(output: &Output, args: AppAddArgs) -> Result<AddOptions> {
+    const USAGE: &str = "write NAME=VALUE after --env and --build-arg";
+    let plain = pairs(&args.env, USAGE)?;
+    let generated = args.generate.iter().map(|text| {
+        let (name, length) = text.split_once(':').unwrap_or((text, "32"));
+        match length {
+            "32" | "64" => Ok(GeneratedVariable {
+                name: name.to_owned(),
+                is_long: length == "64",
+            }),
+            _ => bail!("write --generate NAME or NAME:64"),
+        }
     });
     let generated: Vec<_> = generated.collect::<Result<_>>()?;
-    let options = args.options.read()?;
-    let names = environment.iter().map(|(name, _)| name);
-    check_names(
-        names
-            .chain(&args.secret)
-            .chain(generated.iter().map(|(name, _)| name))
-            .chain(&options.database_password),
-    )?;
-    let secrets = args
-        .secret
+    let settings = args.options.read()?;
+    let others = generated
         .iter()
-        .map(|name| Ok((name.clone(), secret(output, name)?)));
+        .map(|it| &it.name)
+        .chain(&settings.database_password);
+    let variables = variables(output, &plain, &args.secret, others)?;
     let login = |user| secret(output, "REGISTRY_PASSWORD").map(|password| (user, password));
-    Ok(AppAddition {
-        secrets: secrets.collect::<Result<_>>()?,
-        registry_login: args.registry_user.map(login).transpose()?,
-        build_arguments: args.build_arg.iter().map(pair).collect::<Result<_>>()?,
-        typed: std::env::args_os()
-            .skip(1)
+    let typed = std::env::args_os().skip(1);
+    Ok(AddOptions {
+        typed: typed
             .map(|word| word.to_string_lossy().into_owned())
             .collect(),
-        file: args.file,
-        context: args.context,
-        guesses: !args.no_guess,
-        source: args.source,
         name: args.name,
-        environment,
-        env_file: args.env_file,
+        source: SourceOptions {
+            location: args.source,
+            file: args.file,
+            context: args.context,
+            registry_login: args.registry_user.map(login).transpose()?,
+            build_arguments: pairs(&args.build_arg, USAGE)?,
+            follow: args.following.read(|name| secret(output, name))?,
+        },
+        settings,
+        variables,
         generated,
-        follow: args.following.read(|name| secret(output, name))?,
-        no_commit: args.no_commit,
+        env_file: args.env_file,
+        guesses: !args.no_guess,
         shares_storage: args.share_storage,
-        ..options
+        no_commit: args.no_commit,
     })
 }

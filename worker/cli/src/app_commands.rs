@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
@@ -12,7 +12,7 @@ use windlass_operations::pull::PullNeed;
 use windlass_operations::task::{self, TaskOptions};
 
 use super::app_options::AppOptionArgs;
-use super::app_variables::{check_names, secret};
+use super::app_variables::{pairs, variables};
 use super::options::Global;
 use super::session::Session;
 use super::{BuiltInFiles, Exit, wait};
@@ -156,7 +156,7 @@ pub(super) fn run(
         EverydayCommand::Restart(of) => of.run(session, "restart", None, Vec::new()),
         EverydayCommand::Env(args) => args
             .edit
-            .run(global, session, |edit| variables(session, edit, &args)),
+            .run(global, session, |edit| args.run(session, edit, files)),
         EverydayCommand::Set(args) => args.run(global, session, files),
         EverydayCommand::Rollback { edit, to } => {
             edit.run(global, session, |edit| rollback::run(edit, to.as_deref()))
@@ -201,19 +201,29 @@ impl EverydayCommand {
 
 impl SetArgs {
     fn run(self, global: &Global, session: &Session<'_>, files: &BuiltInFiles) -> Result<ExitCode> {
-        let takes_any_database = self.options.takes_any_database();
-        let options = self.options.read()?;
-        ensure!(
-            !options.wants_no_database,
-            "`app set` removes no database: see `windlass help databases`"
-        );
-        self.edit.run(global, session, |edit| {
-            set::run(edit, files, &options, takes_any_database)
-        })
+        let settings = self.options.read()?;
+        (self.edit).run(global, session, |edit| set::run(edit, files, &settings))
     }
 }
 
 impl EnvArgs {
+    fn run(&self, session: &Session<'_>, edit: &AppEdit<'_>, files: &BuiltInFiles) -> Result<()> {
+        if self.only_lists() {
+            ensure!(!edit.push, "--push needs a variable to set or unset");
+            return env::list(session, edit.name, self.service.as_deref());
+        }
+        let plain = pairs(
+            &self.set,
+            "write VARIABLE=VALUE, --secret VARIABLE or --unset VARIABLE",
+        )?;
+        let changes = VariableChanges {
+            service: self.service.clone(),
+            set: variables(session.output, &plain, &self.secret, self.unset.iter())?,
+            unset: self.unset.clone(),
+        };
+        env::change(edit, files, &changes)
+    }
+
     fn only_lists(&self) -> bool {
         self.set.is_empty() && self.secret.is_empty() && self.unset.is_empty()
     }
@@ -265,35 +275,4 @@ impl EditArgs {
         }
         Ok(Exit::Done.into())
     }
-}
-
-fn variables(session: &Session<'_>, edit: &AppEdit<'_>, args: &EnvArgs) -> Result<()> {
-    if args.only_lists() {
-        ensure!(!edit.push, "--push needs a variable to set or unset");
-        return env::list(session, edit.name, args.service.as_deref());
-    }
-    let mut plain = Vec::new();
-    for text in &args.set {
-        let (name, value) = text
-            .split_once('=')
-            .context("write VARIABLE=VALUE, --secret VARIABLE or --unset VARIABLE")?;
-        plain.push((name.to_owned(), value.to_owned()));
-    }
-    check_names(
-        plain
-            .iter()
-            .map(|(name, _)| name)
-            .chain(&args.secret)
-            .chain(&args.unset),
-    )?;
-    let secrets = args
-        .secret
-        .iter()
-        .map(|name| Ok((name.clone(), secret(session.output, name)?)));
-    let changes = VariableChanges {
-        plain,
-        secrets: secrets.collect::<Result<_>>()?,
-        unset: args.unset.clone(),
-    };
-    env::change(edit, args.service.as_deref(), &changes)
 }

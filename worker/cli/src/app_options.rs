@@ -4,7 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::HostName;
-use windlass_operations::app::{AppAddition, AppDatabase, AppRedis};
+use windlass_operations::app::{AppDatabase, AppRedis, AppSettings, AppVolume, DatabaseOption};
 
 use super::app_variables::check_names;
 
@@ -39,7 +39,7 @@ pub(super) struct AppOptionArgs {
     migrate: Option<String>,
     /// Keep this folder of the container in a volume, or with ./NAME in a data folder that its user owns; may be repeated.
     #[arg(long, value_name = "NAME:PATH", value_parser = volume)]
-    volume: Vec<(String, String)>,
+    volume: Vec<AppVolume>,
     /// The node for its volumes (default: the first that runs stacks).
     #[arg(long)]
     node: Option<NodeName>,
@@ -49,31 +49,22 @@ pub(super) struct AppOptionArgs {
 }
 
 impl AppOptionArgs {
-    /// Whether `--database` has no KIND.
-    pub(super) fn takes_any_database(&self) -> bool {
-        matches!(self.database, Some(None))
-    }
-
-    pub(super) fn read(self) -> Result<AppAddition> {
+    pub(super) fn read(self) -> Result<AppSettings> {
         check_names(self.database_password.iter())?;
-        let database = self
-            .database
-            .map(|kind| kind.unwrap_or(DatabaseChoice::Mariadb));
         let redis = self.redis.then_some(AppRedis::Redis);
-        Ok(AppAddition {
+        Ok(AppSettings {
             hosts: self.hosts,
             service: self.service,
             port: self.port,
             health: self.health,
-            database: database.and_then(DatabaseChoice::kind),
-            wants_no_database: matches!(database, Some(DatabaseChoice::None)),
+            database: (self.database)
+                .map(|kind| kind.map_or(DatabaseOption::Any, DatabaseChoice::option)),
             database_password: self.database_password,
             redis: redis.or_else(|| self.valkey.then_some(AppRedis::Valkey)),
             migrate: self.migrate,
             volumes: self.volume,
             node: self.node,
             password: self.password,
-            ..AppAddition::default()
         })
     }
 }
@@ -90,17 +81,17 @@ enum DatabaseChoice {
 }
 
 impl DatabaseChoice {
-    fn kind(self) -> Option<AppDatabase> {
+    fn option(self) -> DatabaseOption {
         match self {
-            Self::Mariadb => Some(AppDatabase::MariaDb),
-            Self::Postgres => Some(AppDatabase::Postgres),
-            Self::PostgresCluster => Some(AppDatabase::PostgresCluster),
-            Self::None => None,
+            Self::Mariadb => DatabaseOption::Kind(AppDatabase::MariaDb),
+            Self::Postgres => DatabaseOption::Kind(AppDatabase::Postgres),
+            Self::PostgresCluster => DatabaseOption::Kind(AppDatabase::PostgresCluster),
+            Self::None => DatabaseOption::None,
         }
     }
 }
 
-fn volume(text: &str) -> Result<(String, String)> {
+fn volume(text: &str) -> Result<AppVolume> {
     const FILE_ENDINGS: &str =
         "cfg conf db duckdb env ini json log sqlite sqlite3 toml txt xml yaml yml";
     let ending = text.rsplit_once('.').map(|(_, ending)| ending);
@@ -122,6 +113,6 @@ fn volume(text: &str) -> Result<(String, String)> {
             && folder.map_or_else(|| is_name(source), |it| it.split('/').all(is_name))
     });
     split
-        .map(|(source, path)| (source.to_owned(), path.trim_end_matches('/').to_owned()))
+        .map(|(source, path)| AppVolume { source: source.to_owned(), path: path.trim_end_matches('/').to_owned() })
         .context("write a name of letters, digits, `_` and `-`, and a folder below the container's `/`: uploads:/app/uploads")
 }

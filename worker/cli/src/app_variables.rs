@@ -2,10 +2,42 @@
 
 use std::io::IsTerminal as _;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::secrets::SecretText;
+use windlass_operations::app::VariableOptions;
 
 use super::output::Output;
+
+/// Splits each `NAME=VALUE`. `usage` is the error for other words.
+pub(super) fn pairs(words: &[String], usage: &'static str) -> Result<Vec<(String, String)>> {
+    let split = words.iter().map(|word| word.split_once('=').context(usage));
+    split
+        .map(|pair| pair.map(|(name, value)| (name.to_owned(), value.to_owned())))
+        .collect()
+}
+
+/// Asks for the `secrets`, once it has checked all names, with the `others` that the command changes.
+pub(super) fn variables<'a>(
+    output: &Output,
+    plain: &'a [(String, String)],
+    secrets: &'a [String],
+    others: impl Iterator<Item = &'a String>,
+) -> Result<VariableOptions> {
+    check_names(
+        plain
+            .iter()
+            .map(|(name, _)| name)
+            .chain(secrets)
+            .chain(others),
+    )?;
+    let secrets = secrets
+        .iter()
+        .map(|name| Ok((name.clone(), secret(output, name)?)));
+    Ok(VariableOptions {
+        plain: plain.to_vec(),
+        secrets: secrets.collect::<Result<_>>()?,
+    })
+}
 
 /// Not left to clap, whose error would repeat a secret that was typed as `NAME=VALUE`.
 pub(super) fn check_names<'a>(names: impl Iterator<Item = &'a String>) -> Result<()> {

@@ -27,6 +27,8 @@ pub mod runtime;
 pub mod setup;
 pub mod shell_word;
 pub mod task;
+#[cfg(test)]
+mod test_checkout;
 
 pub use built_in::BuiltInFiles;
 pub use exit::Exit;

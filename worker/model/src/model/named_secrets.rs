@@ -54,6 +54,13 @@ impl Model {
 
 #[easy_ext::ext(ModelNamedSecretsExt)]
 impl Model {
+    /// The files of the repository's own kinds that name this secret.
+    pub fn files_naming(&self, secret: &str) -> Vec<String> {
+        let definitions = self.definitions.values().flat_map(BTreeMap::values);
+        let naming = definitions.filter(|it| it.secrets.iter().any(|it| it.name == secret));
+        naming.map(|it| it.file.to_string()).collect()
+    }
+
     /// The secrets that definitions name where their schema has `make`.
     pub fn secrets_to_make(&self) -> BTreeMap<&str, SecretRecipe> {
         let definitions = self.definitions.values().flat_map(BTreeMap::values);

@@ -11,10 +11,10 @@ use super::kit_record::KitState;
 use super::layout::{BACKUPS, BackupLayout, OFFSITE, STORE};
 use super::{coverage, kit, offsite, offsite_trial};
 use crate::BuiltInFiles;
-use crate::setup::placement::add_components;
 use crate::checkout::Checkout;
 use crate::remote_worker::{self, deploy_step};
 use crate::setup::change::RepoChange;
+use crate::setup::placement::add_components;
 use crate::setup::yaml_edit;
 
 pub struct BackupSetup {

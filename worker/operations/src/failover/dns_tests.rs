@@ -3,53 +3,14 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use windlass_adapters::secrets::Directories;
-use windlass_report::report::terminal::Layout;
-
 use super::*;
-use crate::checkout::CheckoutPaths;
 use crate::checkout_files::FILES;
-use crate::console::Console;
+use crate::test_checkout;
 
 const ZONE: &str = "zones/example.org.yaml";
 
-struct Mute;
-
-impl Console for Mute {
-    fn layout(&self) -> Layout {
-        Layout::default()
-    }
-    fn layout_of_errors(&self) -> Layout {
-        Layout::default()
-    }
-    fn text(&self, _: &str) {}
-    fn note(&self, _: &str) {}
-    fn error(&self, _: &str) {}
-    fn step(&self, _: &str, _: &Text) {}
-    fn wait_for(&self, _: &str) {}
-    fn settle(&self) {}
-    fn confirm(&self, _: &str) -> bool {
-        false
-    }
-    fn ask(&self, _: &str) -> Option<String> {
-        None
-    }
-    fn is_interactive(&self) -> bool {
-        false
-    }
-}
-
 fn starter(dir: &Path) -> (Checkout, RepoChange) {
-    let paths = CheckoutPaths {
-        repo: dir.to_owned(),
-        identity: None,
-        age_identities: Vec::new(),
-        directories: Directories::default(),
-        ca_file: None,
-        state: None,
-        worker_state: None,
-    };
-    let session = Checkout::new(paths, Arc::new(Mute));
+    let session = test_checkout::open(dir, Arc::default());
     let mut change = RepoChange::create(&session, dir);
     let nodes = FILES.starter.get_dir("nodes").unwrap().files();
     for file in nodes.chain([CLUSTER, ZONE].map(|it| FILES.starter.get_file(it).unwrap())) {

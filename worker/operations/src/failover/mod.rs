@@ -16,10 +16,10 @@ use windlass_model::model::Model;
 use windlass_report::report::escape::clean_lines;
 use windlass_report::report::message::Text;
 
-use crate::setup::placement::{choose_network, keep_pinned};
 use crate::checkout::Checkout;
 use crate::remote_worker::{self, InstallOptions, WorkerRolls, is_head_pushed, push_head};
 use crate::setup::change::RepoChange;
+use crate::setup::placement::{choose_network, keep_pinned};
 use crate::setup::{git, interruption, yaml_edit};
 use crate::task::{self, TaskOptions};
 use crate::{BuiltInFiles, Exit, backup, drill, pins};

@@ -7,15 +7,15 @@ use anyhow::{Context as _, Result, ensure};
 use serde::Deserialize;
 use serde_json::Value;
 use windlass_adapters::node::SshTarget;
-use windlass_model::model::Model;
 use windlass_model::model::compose_syntax::is_backend;
+use windlass_model::model::stack::{Mount, Service, ServiceKind, Stack};
+use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::message::Text;
 
-use crate::setup::placement::stack;
-use crate::app::derive::uploads::is_plain_volume;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::login::Login;
+use crate::setup::placement::is_plain_volume;
 use crate::setup::yaml_edit;
 
 const SURVEY: &str = "if [ -x /usr/local/sbin/windlass-stacks ]; then /usr/local/sbin/windlass-stacks volumes; else echo '{}'; fi";
@@ -55,13 +55,13 @@ impl UploadPlan {
     pub(super) fn read(session: &Checkout, change: &RepoChange, chosen: &[String]) -> Result<Self> {
         let (model, mut plan) = (change.model()?, Self::default());
         let contents = survey(session, &model)?;
-        for (name, stack) in model.definitions.get("stacks").into_iter().flatten() {
+        for stack in model.stacks() {
             let declared =
                 yaml_edit::get(&change.text(&stack.file)?, &["volumes"]).unwrap_or_default();
             for (key, settings) in declared.as_object().into_iter().flatten() {
                 let volume = SharedVolume {
-                    stack: name.to_string(),
-                    file: stack.file.to_string(),
+                    stack: stack.name.clone(),
+                    file: stack.file.clone(),
                     key: key.clone(),
                 };
                 let found = contents.get(&volume.to_string());
@@ -127,44 +127,30 @@ fn survey(session: &Checkout, model: &Model) -> Result<BTreeMap<String, VolumeCo
     Ok(contents)
 }
 
-fn mounts(service: &Value) -> impl Iterator<Item = &Value> {
-    service["mounts"].as_array().into_iter().flatten()
-}
-
-fn source(mount: &Value) -> &str {
-    mount["source"].as_str().unwrap_or_default()
-}
-
 fn is_shared(model: &Model, volume: &str) -> bool {
-    crate::app::placement::services(model)
-        .flat_map(|(_, _, service)| mounts(service))
-        .any(|mount| mount["type"] == "shared" && source(mount).replace('/', "_") == volume)
+    let mut mounts = model.services().flat_map(|service| &service.mounts);
+    mounts.any(|mount| mount.is_shared() && mount.source().replace('/', "_") == volume)
 }
 
 /// The node of each pinned service that must stay there, once the volumes in `shared` are.
-fn remaining_pins<'s>(stack: &'s Value, shared: &[String]) -> BTreeMap<&'s str, &'s str> {
-    let is_moved = |mount: &Value| shared.iter().any(|name| name == source(mount));
-    let needs_node = |service: &Value| {
-        let is_server = service["image"].as_str().is_some_and(is_backend);
-        let has_files = mounts(service).any(|mount| {
-            !source(mount).is_empty() && mount["type"] != "shared" && !is_moved(mount)
-        });
-        has_files || is_server && service["kind"] == "published" || service["global"] == true
+fn remaining_pins<'s>(stack: &'s Stack, shared: &[String]) -> BTreeMap<&'s str, &'s str> {
+    let is_moved = |mount: &Mount| shared.iter().any(|name| name == mount.source());
+    let needs_node = |service: &Service| {
+        let mut mounts = service.mounts.iter();
+        mounts.any(|it| !it.source().is_empty() && !it.is_shared() && !is_moved(it))
+            || is_backend(&service.image) && service.kind == ServiceKind::Published
+            || service.global.value
     };
-    let services = || stack["services"].as_object().into_iter().flatten();
-    let users = || services().filter(|(_, service)| mounts(service).any(is_moved));
+    let services = || stack.services.values();
     // Companions such as a cache were pinned only to stay beside the volumes' users.
-    let is_left = |node: &Value| {
-        let mut there = users()
-            .filter(|(_, service)| service["nodes"] == *node)
-            .peekable();
-        there.peek().is_some() && there.all(|(_, service)| !needs_node(service))
+    let is_left = |companion: &Service| {
+        let users = services().filter(|it| it.mounts.iter().any(is_moved));
+        let mut there = users.filter(|it| it.nodes == companion.nodes).peekable();
+        there.peek().is_some() && there.all(|service| !needs_node(service))
     };
     services()
-        .filter(|(_, service)| {
-            service["pinned"] == true && (needs_node(service) || !is_left(&service["nodes"]))
-        })
-        .filter_map(|(name, service)| Some((name.as_str(), service["nodes"][0].as_str()?)))
+        .filter(|service| service.pinned && (needs_node(service) || !is_left(service)))
+        .filter_map(|service| Some((service.name.as_str(), service.nodes.first()?.as_str())))
         .collect()
 }
 
@@ -206,7 +192,10 @@ pub(super) fn share(change: &mut RepoChange, volumes: &[SharedVolume]) -> Result
     {
         let of_stack = volumes.iter().filter(|volume| volume.stack == *name);
         let keys = Vec::from_iter(of_stack.map(|volume| volume.key.as_str()));
-        let pins = remaining_pins(stack(&model, name), &shared);
+        let pins = model
+            .stack(name)
+            .map(|it| remaining_pins(it, &shared))
+            .unwrap_or_default();
         change.edit(file, |text| rewritten(text, &keys, &pins))?;
     }
     Ok(())
@@ -215,29 +204,42 @@ pub(super) fn share(change: &mut RepoChange, volumes: &[SharedVolume]) -> Result
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use windlass_model::model::stack::Storage;
+    use windlass_model::yaml::At;
 
     use super::*;
 
     #[test]
     fn only_what_was_pinned_for_the_uploads_is_freed() {
-        let service = |image: &str, node: &str, volumes: &[&str]| {
-            let mounts = Vec::from_iter(
-                volumes
-                    .iter()
-                    .map(|name| json!({ "type": "volume", "source": name })),
-            );
-            json!({ "image": image, "nodes": [node], "pinned": true, "mounts": mounts })
+        let service = |name: &str, image: &str, node: &str, volumes: &[&str]| {
+            let mut service = Service::default();
+            (service.name.value, service.image) = (name.to_owned(), image.to_owned());
+            (service.nodes, service.pinned) = (vec![node.parse().unwrap()], true);
+            service.mounts = Vec::from_iter(volumes.iter().map(|source| Mount {
+                target: format!("/{source}"),
+                storage: Storage::Bind {
+                    source: (*source).to_owned(),
+                    read_only: false,
+                    create: true,
+                },
+                written: At::default(),
+            }));
+            (name.to_owned(), service)
         };
         for (of_web, expected) in [
             (&["a_media"][..], "db gpu"),
             (&["a_media", "a_sqlite"], "cache db gpu web"),
         ] {
-            let stack = json!({ "services": {
-                "web": service("app", "vps1", of_web),
-                "cache": service("redis", "vps1", &[]),
-                "db": service("postgres", "vps1", &["a_data"]),
-                "gpu": service("app", "vps2", &[]),
-            } });
+            let services = BTreeMap::from([
+                service("web", "app", "vps1", of_web),
+                service("cache", "redis", "vps1", &[]),
+                service("db", "postgres", "vps1", &["a_data"]),
+                service("gpu", "app", "vps2", &[]),
+            ]);
+            let stack = Stack {
+                services,
+                ..Stack::default()
+            };
             let pins = remaining_pins(&stack, &["a_media".to_owned()]);
             assert_eq!(Vec::from_iter(pins.into_keys()).join(" "), expected);
         }

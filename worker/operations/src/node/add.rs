@@ -8,12 +8,12 @@ use windlass_model::model::Model;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::options::{NodeAddition, WORKER_ROLE};
-use crate::setup::placement::keep_pinned;
 use crate::checkout::Checkout;
 use crate::drill;
 use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;
 use crate::setup::enrol::{NewMachine, NodeChoices};
+use crate::setup::placement::keep_pinned;
 use crate::setup::{dns_records, owner_keys, yaml_edit};
 
 /// The public SSH keys of the workers, as `worker install` records them.

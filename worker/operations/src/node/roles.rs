@@ -8,10 +8,10 @@ use windlass_model::ids::NodeName;
 use windlass_report::report::message::{Level, Message, Text};
 
 use crate::BuiltInFiles;
-use crate::setup::placement::{add_components, keep_pinned};
 use crate::checkout::Checkout;
 use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;
+use crate::setup::placement::{add_components, keep_pinned};
 use crate::setup::yaml_edit;
 
 pub fn add_with_components(

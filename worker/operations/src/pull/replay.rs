@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 use tempfile::TempDir;
 use windlass_adapters::git::checkout;
 
-use crate::app::compose::conflict;
+use crate::app::stack_conflict;
 use crate::setup::git;
 
 /// The commit that was last rolled from this checkout.

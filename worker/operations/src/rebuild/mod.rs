@@ -18,13 +18,13 @@ use windlass_report::report::escape::clean_lines;
 use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::observe;
 
-use crate::app::commands::release::followed::newest;
 use super::checkout::Checkout;
 use super::remote_worker::{InstallOptions, WorkerLink, WorkerRolls, install, push_head};
 use super::setup::change::RepoChange;
 use super::setup::{dns_records, git, interruption};
 use super::task::TaskOptions;
 use super::{BuiltInFiles, Exit, pull, remote_worker, task};
+use crate::app::release::followed::newest;
 pub use crate::backup::offsite_copy::OffsiteCopy;
 use machines::LostMachine;
 pub use options::RebuildOptions;

@@ -12,6 +12,7 @@ pub mod interruption;
 pub mod login;
 pub mod memory;
 pub mod owner_keys;
+pub(crate) mod placement;
 pub(super) mod platform;
 mod shared_connection;
 pub(crate) mod source_branch;

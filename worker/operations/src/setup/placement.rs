@@ -3,44 +3,45 @@
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use windlass_model::codes::definitions::STACK_PLACEMENT;
+use windlass_model::collect::prefer;
 use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;
-use windlass_model::model::{self, Model};
+use windlass_model::model::compose_syntax::is_backend;
+use windlass_model::model::stack::ServiceKind;
+use windlass_model::model::{self, Model, ModelStacksExt as _};
 use windlass_report::report::message::Text;
 
-use crate::app::compose::file::prefer;
-use crate::app::image::is_backend;
-use crate::{BuiltInFiles, pins};
+use super::addresses::is_global;
+use super::change::RepoChange;
+use super::yaml_edit::{self, scalar};
 use crate::checkout::Checkout;
-use crate::setup::addresses::is_global;
-use crate::setup::change::RepoChange;
-use crate::setup::yaml_edit;
-use crate::setup::yaml_edit::scalar;
+use crate::{BuiltInFiles, pins};
 
 const CLUSTER: &str = "cluster.yaml";
 const MESH: &str = "mesh";
 
-/// A stack's normal form, or null.
-pub(crate) fn stack<'m>(model: &'m Model, name: &str) -> &'m Value {
-    let mut stacks = model.definitions.get("stacks").into_iter().flatten();
-    stacks
-        .find(|(other, _)| other.as_str() == name)
-        .map_or(&Value::Null, |(_, stack)| stack)
+pub(crate) fn require_node(model: &Model, node: Option<&NodeName>) -> Result<()> {
+    if let Some(node) = node {
+        ensure!(model.nodes.contains_key(node), "there is no node {node}");
+    }
+    Ok(())
 }
 
-/// The entries of a map in a normal form.
-pub(crate) fn entries(map: &Value) -> impl Iterator<Item = (&str, &Value)> {
-    let all = map.as_object().into_iter().flatten();
-    all.map(|(key, value)| (key.as_str(), value))
+/// Whether the repository's component `stacks` declares this feature.
+pub(crate) fn has_feature(change: &RepoChange, feature: &str) -> bool {
+    let kind = change
+        .text("components/stacks/kinds/stacks.json")
+        .unwrap_or_default();
+    let features = yaml_edit::get(&kind, &["features"]).unwrap_or_default();
+    features
+        .as_array()
+        .is_some_and(|all| all.contains(&feature.into()))
 }
 
-/// Each service's Compose file, name and normal form.
-pub(crate) fn services(model: &Model) -> impl Iterator<Item = (&str, &str, &Value)> {
-    let stacks = model.definitions.get("stacks").into_iter().flatten();
-    stacks.flat_map(|(_, stack)| {
-        let services = stack["services"].as_object().into_iter().flatten();
-        services.map(move |(name, service)| (&*stack.file, name.as_str(), service))
-    })
+/// Whether Docker has a volume with these `settings` under the name `STACK_KEY`, in its own folder.
+pub(crate) fn is_plain_volume(settings: &Value) -> bool {
+    let keys = ["name", "external", "driver_opts"];
+    keys.iter().all(|key| settings[key].is_null())
 }
 
 pub(crate) fn add_components(
@@ -63,8 +64,8 @@ pub(crate) fn add_components(
     Ok(notes)
 }
 
-/// Unless a node has the role. Two members would fail twice as often as one, so one node gets it
-/// unless three can.
+/// Gives nodes a role that none has. Two members would fail twice as often as one, so one node gets
+/// it unless three can.
 pub(crate) fn give_role(
     change: &mut RepoChange,
     model: &Model,
@@ -132,7 +133,7 @@ pub(crate) fn private_network(
         .map(str::to_owned))
 }
 
-/// The role's components expect `mesh`, and are told of another name.
+/// Returns the network for a role's members. Its components expect `mesh`, and are told of another name.
 pub(crate) fn choose_network(
     change: &mut RepoChange,
     model: &Model,
@@ -169,19 +170,18 @@ pub(crate) fn pin_new(
     let Some(model) = model::load_partly(change.snapshot()) else {
         return Ok(Vec::new());
     };
-    let lists = services(&model)
-        .filter(|(path, ..)| *path == file)
-        .filter_map(|(_, _, service)| service["nodes"].as_array());
-    let nodes: Vec<&str> = lists.flatten().filter_map(Value::as_str).collect();
+    let stacks = model.stacks().filter(|stack| stack.file == file);
+    let services = stacks.flat_map(|stack| stack.services.values());
+    let nodes = Vec::from_iter(services.flat_map(|service| &service.nodes));
     let Some(first) = nodes.first() else {
         return Ok(Vec::new());
     };
-    let node = chosen.map_or(*first, NodeName::as_str);
+    let node = chosen.unwrap_or(first);
     ensure!(nodes.contains(&node), "{node} does not run stacks");
     // With a single node, the loader marks exactly the services that depend on it.
     let (cluster, only) = (
         change.text(CLUSTER)?,
-        format!("{{ nodes: [{}] }}", scalar(node)),
+        format!("{{ nodes: [{}] }}", scalar(node.as_str())),
     );
     change.edit(CLUSTER, |text| {
         yaml_edit::set(text, &["components", "stacks", "on"], &only)
@@ -204,34 +204,39 @@ pub(crate) fn keep_pinned(change: &mut RepoChange, before: &Model) -> Result<Vec
     };
     let after = model::load_partly(change.snapshot());
     let mut notes = Vec::new();
-    for (file, name, service) in after
-        .iter()
-        .flat_map(services)
-        .filter(|(file, ..)| needs_node(file))
-    {
-        let old = services(before).find(|(path, other, _)| (*path, *other) == (file, name));
-        let Some((_, _, old)) = old.filter(|_| !service["nodes"][1].is_null()) else {
-            continue;
-        };
+    let stacks = after.iter().flat_map(|model| model.stacks());
+    for stack in stacks.filter(|stack| needs_node(&stack.file)) {
+        let former = before
+            .stack(&stack.name)
+            .into_iter()
+            .flat_map(|it| &it.services);
         // Elsewhere, a cache would add a second node whose loss stops the site.
-        let mut published = services(before)
-            .filter(|(path, _, other)| *path == file && other["kind"] == "published");
-        let is_site_pinned = published.all(|(_, _, other)| other["pinned"] == true);
-        let is_database = (old["kind"] == "published"
-            || is_site_pinned && old["nodes"][1].is_null())
-            && old["image"].as_str().is_some_and(is_backend);
-        let words = match old["pinned"] == true {
-            true => "{} in {} is pinned to {}, which has its data.",
-            false => "{} in {} is pinned to {}, beside the services that use it.",
-        };
-        if let Some(node) = old["nodes"][0]
-            .as_str()
-            .filter(|_| old["pinned"] == true || is_database)
-        {
-            change.edit(file, |text| {
-                yaml_edit::set_inherited(text, ["services", name, "x-node"], &scalar(node))
+        let is_site_pinned = former
+            .clone()
+            .all(|(_, it)| it.kind != ServiceKind::Published || it.pinned);
+        for (name, old) in former {
+            let may_move = stack
+                .services
+                .get(name)
+                .is_some_and(|new| new.nodes.len() > 1);
+            let is_companion = is_backend(&old.image)
+                && (old.kind == ServiceKind::Published || is_site_pinned && old.nodes.len() <= 1);
+            let Some(node) = old
+                .nodes
+                .first()
+                .filter(|_| may_move && (old.pinned || is_companion))
+            else {
+                continue;
+            };
+            let (keys, value) = (["services", name, "x-node"], scalar(node.as_str()));
+            change.edit(&stack.file, |text| {
+                yaml_edit::set_inherited(text, keys, &value)
             })?;
-            notes.push(Text::fill(words, [name, file, node]));
+            let words = match old.pinned {
+                true => "{} in {} is pinned to {}, which has its data.",
+                false => "{} in {} is pinned to {}, beside the services that use it.",
+            };
+            notes.push(Text::fill(words, [name, &stack.file, node.as_str()]));
         }
     }
     Ok(notes)

@@ -111,13 +111,42 @@ fn mentions_database(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
+    use crate::model::{example, load_partly};
 
+    /// `service` has Compose's keys, and `file` for the target and text of a mounted file.
     fn is_only_login(service: &Value) -> bool {
-        let settings = settings(service);
-        (settings.iter()).all(|(label, text)| other_uses(label, text).is_empty())
+        let mut stack = json!({ "x-secrets": ["s"], "services": { "web": service } });
+        let web = stack["services"]["web"].as_object_mut().unwrap();
+        web.insert("image".into(), "shop:1".into());
+        if let Some(file) = web.remove("file") {
+            web.insert(
+                "configs".into(),
+                json!([{ "source": "a", "target": file[0] }]),
+            );
+            stack["configs"] = json!({ "a": { "content": file[1] } });
+        }
+        let mut snapshot = example::snapshot();
+        example::put(
+            &mut snapshot,
+            "components/stacks/kinds/stacks.json",
+            r#"{ "reader": "compose" }"#,
+        );
+        example::put(
+            &mut snapshot,
+            "stacks/shop/compose.yaml",
+            &stack.to_string(),
+        );
+        let model = load_partly(&snapshot).unwrap();
+        assert!(
+            model
+                .services()
+                .flat_map(Service::texts)
+                .any(|it| it.0.contains("${s}"))
+        );
+        uses_beyond_logins(&model).is_empty()
     }
 
     #[test]
@@ -151,32 +180,32 @@ mod tests {
 
     #[test]
     fn files_and_commands_count_too() {
-        let file = |target: &str, text: &str| json!([{ "target": target, "text": text }]);
+        let file = |target: &str, text: &str| json!([target, text]);
         let read_as = |names: [&str; 2]| {
             let environment = json!({ names[0]: "/run/a", names[1]: "/run/a" });
-            json!({ "environment": environment, "files": file("/run/a", "${s}") })
+            json!({ "environment": environment, "file": file("/run/a", "${s}") })
         };
         for (service, expected) in [
             (read_as(["POSTGRES_PASSWORD_FILE", "DB_PASS_FILE"]), true),
             (read_as(["POSTGRES_PASSWORD_FILE", "APP_KEY_FILE"]), false),
             (
-                json!({ "files": file("/run/secrets/db_password", "${s}") }),
+                json!({ "file": file("/run/secrets/db_password", "${s}") }),
                 true,
             ),
             (
-                json!({ "files": file("/run/secrets/master", "${s}") }),
+                json!({ "file": file("/run/secrets/master", "${s}") }),
                 false,
             ),
             (
-                json!({ "files": file("/database.yml", "a:\n  password: ${s}") }),
+                json!({ "file": file("/database.yml", "a:\n  password: ${s}") }),
                 true,
             ),
             (
-                json!({ "files": file("/database.yml", "salt: ${s}") }),
+                json!({ "file": file("/database.yml", "salt: ${s}") }),
                 false,
             ),
             (
-                json!({ "healthcheck": { "test": ["mysqladmin", "ping", "-p${s}"] } }),
+                json!({ "healthcheck": { "test": ["CMD", "mysqladmin", "ping", "-p${s}"] } }),
                 true,
             ),
             (

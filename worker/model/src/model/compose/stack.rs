@@ -235,11 +235,18 @@ impl Service {
         lists.flatten()
     }
 
-    pub fn texts(&self) -> impl Iterator<Item = &Interpolated> {
+    /// Every text that may have a secret, after its variable, label or file, or after "the command".
+    pub fn settings(&self) -> impl Iterator<Item = (&str, &Interpolated)> {
+        let named = self.environment.iter().chain(&self.labels);
+        let files = self.files.iter();
         self.arguments()
-            .chain(self.environment.values())
-            .chain(self.labels.values())
-            .chain(self.files.iter().filter_map(|file| file.text.as_ref()))
+            .map(|word| ("the command", word))
+            .chain(named.map(|(name, text)| (name.as_str(), text)))
+            .chain(files.filter_map(|file| Some((file.target.as_str(), file.text.as_ref()?))))
+    }
+
+    pub fn texts(&self) -> impl Iterator<Item = &Interpolated> {
+        self.settings().map(|(_, text)| text)
     }
 }
 
@@ -299,7 +306,7 @@ pub struct Mount {
     pub storage: Storage,
     /// The source as the file has it.
     #[serde(skip)]
-    pub(super) written: At<String>,
+    pub written: At<String>,
 }
 
 pub(super) const NETWORK_FILE_SYSTEMS: [&str; 6] =

@@ -1,10 +1,14 @@
-//! Commits a change to an application, and pushes it or names the next step.
+//! Opens an application for a change, commits that, and pushes it or names the next step.
 
 use anyhow::{Context as _, Result};
+use windlass_model::model::stack::Stack;
+use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::message::Message;
 
-use super::advice::git_in;
-use super::release::ReleasedStack;
+use super::own_checkout::git_in;
+use crate::app::compose::secrets::StackSecrets;
+use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::derive::StackDraft;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::source_branch;
@@ -16,7 +20,12 @@ pub struct AppEdit<'a> {
     pub push: bool,
 }
 
-impl AppEdit<'_> {
+pub(super) fn existing<'m>(model: &'m Model, name: &str) -> Result<&'m Stack> {
+    let stack = model.stack(name);
+    stack.with_context(|| format!("there is no application {name} in stacks/"))
+}
+
+impl<'a> AppEdit<'a> {
     pub(crate) fn open(&self) -> Result<(RepoChange, ReleasedStack)> {
         let change = RepoChange::open(self.session)?;
         change.text("cluster.yaml")?;
@@ -25,7 +34,21 @@ impl AppEdit<'_> {
         Ok((change, stack))
     }
 
-    /// The change must be verified.
+    pub(crate) fn draft(&self) -> Result<StackDraft<'a>> {
+        let (change, ReleasedStack { compose, .. }) = self.open()?;
+        Ok(StackDraft {
+            session: self.session,
+            before: change.model()?,
+            secrets: StackSecrets::of(self.name, change.snapshot()),
+            change,
+            file: compose.path.clone(),
+            compose,
+            notes: Vec::new(),
+            warnings: Vec::new(),
+        })
+    }
+
+    /// Commits a change that has been verified.
     pub(crate) fn deliver(
         &self,
         change: RepoChange,

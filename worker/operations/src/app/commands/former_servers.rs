@@ -1,229 +1,163 @@
-//! Adds a database or Redis to an application, unless that would leave its present data behind.
+//! Keeps `app set` from turning an application away from its data when it adds a database or Redis.
 
 use std::collections::BTreeMap;
 
-use anyhow::{Result, bail, ensure};
-use serde_json::Value;
-use windlass_model::model::Model;
-use windlass_model::model::compose_syntax::ImageName;
+use anyhow::{Context as _, Result};
+use windlass_model::model::stack::Stack;
 use windlass_report::report::message::Text;
 
-use crate::app::derive::volumes::build_stage;
-use crate::app::compose::file::ComposeFile;
-use crate::app::derive::draft::{REDIS, StackDraft};
-use super::env;
-use super::env::Assignments;
-use crate::app::options::AppDatabase;
-use crate::setup::{placement, yaml_edit};
-use crate::setup::placement::entries;
-use crate::app::proposal::AppProposal;
-use crate::app::derive::{stack_values, services};
-use crate::app::derive::stack_values::{host_of, is_loopback, revealed};
-use super::summary::kept_folders;
-use crate::app::words::{find, has_word, is_match};
-use crate::checkout::Checkout;
-use crate::setup::change::RepoChange;
+use crate::app::derive::StackDraft;
+use crate::app::derive::stack_values::{leads_nowhere, revealed};
+use crate::app::description::AppDescription;
+use crate::app::options::{AppDatabase, AppSettings, DatabaseOption};
+use crate::app::source::dockerfile::BuildStage;
+use crate::app::words::{has_word, is_match};
+use crate::shell_word::quoted;
 
-const MARIADB_SCHEME: &str = r"\A((?:mysql|mariadb|trilogy)[\w+]*)://";
-const POSTGRES_SCHEME: &str = r"\A(postg[\w+]*)://";
+const URL: &str = "DATABASE_URL";
 
-/// Drops the options for servers that the stack has.
-pub(crate) fn review(
-    session: &Checkout,
-    change: &RepoChange,
-    model: &Model,
-    proposal: &mut AppProposal,
-    takes_any_database: bool,
-) -> Result<()> {
-    let name = proposal.secrets.stack.clone();
-    let stack = placement::stack(model, &name);
-    let main = proposal.application.first().map_or("", String::as_str);
-    // The address that a new server would replace must lead to no data.
-    let replaced = |variable: &str| -> Result<String> {
-        let text = stack["services"][main]["environment"][variable].as_str();
-        let url = revealed(session, change, stack, text.unwrap_or_default());
-        let is_unused = |url: &String| {
-            url.is_empty() || url.contains("://") && leads_nowhere(model, stack, url)
-        };
-        match url.filter(is_unused) {
-            Some(url) => Ok(url),
-            None => bail!(
-                "{name} already has {variable}, and a new server would start empty. To leave that data behind, first run `windlass app env {name} --unset {variable}`; `windlass help moving-in` explains how to bring it along"
-            ),
-        }
-    };
-    if let Some(wanted) = proposal.args.database {
-        if has_database(change, stack, Some(wanted).filter(|_| !takes_any_database))? {
-            proposal.args.database = None;
-        } else {
-            // The former scheme tells the engine, and may name the application's driver.
-            let url = replaced("DATABASE_URL")?;
-            let is_guessed = takes_any_database && url.starts_with("postg");
-            let (kind, schemes) = match wanted {
-                AppDatabase::MariaDb if is_guessed => (AppDatabase::Postgres, POSTGRES_SCHEME),
-                AppDatabase::MariaDb => (wanted, MARIADB_SCHEME),
-                _ => (wanted, POSTGRES_SCHEME),
-            };
-            proposal.args.database = Some(kind);
-            proposal.database_scheme = find(schemes, &url);
-        }
+/// The addresses that the new servers replace, by their variables. One that may lead to data is refused.
+pub(super) fn replaced_addresses(
+    draft: &StackDraft<'_>,
+    stack: &Stack,
+    app: &AppDescription,
+    settings: &AppSettings,
+) -> Result<BTreeMap<String, String>> {
+    let database = (settings.wants_database() && app.database.is_none()).then_some(URL);
+    let redis = (settings.redis.is_some() && app.redis.is_none()).then_some("REDIS_URL");
+    let (name, mut addresses) = (&app.name, BTreeMap::new());
+    for variable in database.into_iter().chain(redis) {
+        let text = variables(stack, app).remove(variable).unwrap_or_default();
+        let url = revealed(draft.session, &draft.change, stack, &text).filter(|url| {
+            url.is_empty() || url.contains("://") && leads_nowhere(&draft.before, stack, url)
+        });
+        let url = url.with_context(|| format!(
+            "{name} already has {variable}, and a new server would start empty. To leave that data behind, first run `windlass app env {name} --unset {variable}`; `windlass help moving-in` explains how to bring it along"
+        ))?;
+        addresses.insert(variable.to_owned(), url);
     }
-    if let Some(wanted) = proposal.args.redis {
-        let mut servers = entries(&stack["servers"]);
-        if let Some((service, _)) = servers.find(|(_, it)| it["engine"] == "redis") {
-            let image = stack["services"][service]["image"].as_str();
-            ensure!(
-                ImageName::parse(image.unwrap_or_default()).base == wanted.name(),
-                "{name} already has the service {service} for this, and another server may not read its data"
-            );
-            proposal.args.redis = None;
-        } else {
-            replaced("REDIS_URL")?;
-        }
-    }
-    Ok(())
+    Ok(addresses)
 }
 
-/// Refuses a database of another kind than `wanted`.
-fn has_database(change: &RepoChange, stack: &Value, wanted: Option<AppDatabase>) -> Result<bool> {
-    let name = stack["name"].as_str().unwrap_or_default();
-    if let Some(database) = stack["database"].as_str() {
-        let file = format!("databases/{database}.yaml");
-        let engine = yaml_edit::get(&change.text(&file)?, &["engine"]);
-        let present = match engine.as_ref().and_then(Value::as_str) {
-            Some("postgresql") => AppDatabase::PostgresCluster,
-            _ => AppDatabase::MariaDb,
-        };
-        ensure!(
-            wanted.is_none_or(|kind| kind == present),
-            "{name} already has the database of {file}, and another kind would start empty: see \"Change the engine\" in `windlass help databases`"
-        );
-        return Ok(true);
+/// If `--database` names no kind, the former address tells the engine.
+pub(super) fn with_former_engine(
+    settings: &AppSettings,
+    former: &BTreeMap<String, String>,
+) -> AppSettings {
+    let mut settings = settings.clone();
+    if settings.database == Some(DatabaseOption::Any)
+        && former.get(URL).is_some_and(|it| it.starts_with("postg"))
+    {
+        settings.database = Some(DatabaseOption::Kind(AppDatabase::Postgres));
     }
-    let mut servers = entries(&stack["servers"]);
-    let is_sql = |it: &Value| {
-        ["postgres", "mariadb", "mysql"]
-            .iter()
-            .any(|sql| it == *sql)
-    };
-    let Some((service, server)) = servers.find(|(_, it)| is_sql(&it["engine"])) else {
-        return Ok(false);
-    };
-    match (wanted, server["engine"] == "postgres") {
-        (None, _) | (Some(AppDatabase::Postgres), true) => Ok(true),
-        (Some(AppDatabase::PostgresCluster), true) => bail!(
-            "{name} has its data in the service {service}. `windlass run stacks move-database {name}` moves it to the cluster's PostgreSQL: see `windlass help moving-in`"
-        ),
-        _ => bail!(
-            "{name} has its data in the service {service}, and a second database would start empty: see `windlass help moving-in`"
-        ),
-    }
+    settings
 }
 
-/// Whether an address names the container itself, or a service that none of the stack's networks has.
-fn leads_nowhere(model: &Model, stack: &Value, address: &str) -> bool {
-    let networks = |service: &Value| service["networks"].as_array().cloned().unwrap_or_default();
-    let ours = Vec::from_iter(entries(&stack["services"]).flat_map(|(_, it)| networks(it)));
-    let mut visible = placement::services(model)
-        .flat_map(|(_, _, service)| networks(service))
-        .filter(|network| ours.iter().any(|own| own["name"] == network["name"]));
-    let is_file = is_match(r"\A(sqlite|file)", address);
-    host_of(address).filter(|_| !is_file).is_some_and(|host| {
-        let has_alias = |network: Value| {
-            let mut aliases = network["aliases"].as_array().into_iter().flatten();
-            aliases.any(|alias| *alias == host)
-        };
-        is_loopback(&host) || !host.contains('.') && !visible.any(has_alias)
-    })
+/// The main service's variables, in Compose's syntax.
+fn variables(stack: &Stack, app: &AppDescription) -> BTreeMap<String, String> {
+    let service = stack.services.get(app.main_service()).into_iter();
+    let all = service.flat_map(|service| &service.environment);
+    all.map(|(name, value)| (name.clone(), value.as_str().to_owned()))
+        .collect()
 }
 
-/// The application may prefer another variable to `DATABASE_URL`, and so never use the new database.
-pub(crate) fn warn_of_other_databases(
-    session: &Checkout,
-    draft: &mut StackDraft<'_>,
-    model: &Model,
-) {
-    let main = draft.proposal.application.first();
-    let (Some(main), Some(url)) = (main, draft.settings.get("DATABASE_URL")) else {
-        return;
-    };
-    let stack = placement::stack(model, &draft.name);
-    let service = &stack["services"][main];
-    let stage = build_stage(session, stack, service).unwrap_or_default();
-    let mut values: BTreeMap<String, String> = stage.variables;
-    values.retain(|name, _| stage.environment.contains(name));
-    for (name, value) in entries(&service["environment"]) {
-        values.insert(
-            name.to_owned(),
-            value.as_str().unwrap_or_default().to_owned(),
-        );
-    }
-    if let Some(folder) = kept_folders(service).first() {
-        let words = "The new database starts empty. If the application has kept its database in a folder such as {}, that data stays behind: see `windlass help moving-in`.";
-        draft.warnings.push(Text::fill(words, [folder]));
-    }
-    for (name, value) in &values {
-        let is_address = name == "PGHOST"
-            || has_word("DB DATABASE MARIADB MYSQL POSTGRES POSTGRESQL", name)
-                && has_word("DSN HOST URI URL", name);
-        let is_file = is_match(r"(?i)sqlite|\.db(\?|\z)", value) && !name.contains("GEO");
-        let is_other = !value.is_empty() && value != "db" && (is_address || is_file);
-        if !is_other || draft.settings.contains_key(name) {
-            continue;
-        }
-        let command = match value.contains("://") {
-            true => format!("windlass app env {} '{name}={url}'", draft.name),
-            false => format!("windlass app env {}", draft.name),
-        };
-        let words = "{} still names another database, which the application may go on using. To use the new, empty one, set it with `{}`.";
-        draft.warnings.push(Text::fill(words, [name, &command]));
-    }
+/// An application that is getting its first database.
+pub(super) struct NewDatabase<'a> {
+    pub(super) stack: &'a Stack,
+    pub(super) old: &'a AppDescription,
+    pub(super) settings: &'a AppSettings,
+    /// The application's image, if the repository has its sources.
+    pub(super) image: Option<&'a BuildStage>,
 }
 
-/// Adds the servers, and points the application at them.
-pub(crate) fn connect(
-    draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    model: &Model,
-    compose: &mut ComposeFile,
-) -> Result<()> {
-    if draft.args.redis.is_some() {
-        let stack = placement::stack(model, &draft.name);
-        let changed = stack_values::rewrite(change, &draft.name, compose, |value| {
-            let is_host = has_word("REDIS VALKEY", value.name) && has_word("HOST", value.name);
-            let new = match find(r"\A(rediss?://[^/]*)", value.text) {
-                Some(server) => value.text.replacen(&server, REDIS, 1),
-                None if is_host => "redis".to_owned(),
-                None => return value.text.to_owned(),
-            };
-            if leads_nowhere(model, stack, value.text) {
-                new
-            } else {
-                value.text.to_owned()
+impl NewDatabase<'_> {
+    /// Tells what the database changes. While another variable leads to data, the owner decides when
+    /// to switch: half of a login would reach neither database.
+    pub(super) fn review(&self, draft: &mut StackDraft<'_>, new: &mut AppDescription) {
+        let Self {
+            stack,
+            old,
+            settings,
+            image,
+        } = self;
+        let mut login = new.variables.clone();
+        login.retain(|name, value| {
+            let is_given = name == URL || settings.database_password.as_ref() == Some(name);
+            !is_given && old.variables.get(name) != Some(value)
+        });
+        let is_guessed = old.migration.is_none() && settings.migrate.is_none();
+        if self.warn_of_other_databases(draft, &login, new.variables.get(URL)) {
+            for name in std::mem::take(&mut login).into_keys() {
+                match old.variables.get(&name) {
+                    Some(value) => new.variables.insert(name, value.clone()),
+                    None => new.variables.remove(&name),
+                };
             }
-        })?;
-        // Its number of the database stays.
-        if changed.contains("REDIS_URL") {
-            draft.settings.remove("REDIS_URL");
+            if let Some(line) = new.migration.take_if(|_| is_guessed) {
+                let words = "The new database has no tables. Once the application uses it, run `windlass app set {} --migrate {}`.";
+                draft
+                    .warnings
+                    .push(Text::fill(words, [&old.name, &quoted(&line)]));
+            }
         }
-        let names = changed
+        let service = stack.services.get(old.main_service());
+        if let Some(folder) = service.and_then(|it| it.persistent_paths().first().copied()) {
+            let words = "The new database starts empty. If the application has kept its database in a folder such as {}, that data stays behind: see `windlass help moving-in`.";
+            draft.warnings.push(Text::fill(words, [folder]));
+        }
+        let names = [URL].into_iter().chain(login.keys().map(String::as_str));
+        let start = Text::from("The new database, at the host db, is named in ");
+        draft.notes.push(start.join(Text::list(names, 10)).ended());
+        if let Some(line) = new.migration.as_ref().filter(|_| is_guessed) {
+            let words = "The new job migrate runs {} before each release.";
+            draft.notes.push(Text::fill(words, [line]));
+        }
+        if image.is_none() {
+            let words = "The repository lacks the application's sources. If it reads other variables or needs another scheme, such as mysql+pymysql, set them with `windlass app env {}`. If it does not create its tables, add --migrate.";
+            draft.notes.push(Text::fill(words, [&old.name]));
+        }
+    }
+
+    /// Returns whether the variables of the new `login` would replace one that may lead to data.
+    fn warn_of_other_databases(
+        &self,
+        draft: &mut StackDraft<'_>,
+        login: &BTreeMap<String, String>,
+        url: Option<&String>,
+    ) -> bool {
+        let mut others = self.image.map(BuildStage::environment).unwrap_or_default();
+        others.extend(variables(self.stack, self.old));
+        others.retain(|name, value| name != URL && names_database(name, value));
+        let replaces_data = others.iter().any(|(name, value)| {
+            let value = revealed(draft.session, &draft.change, self.stack, value);
+            login.contains_key(name)
+                && value.is_none_or(|it| !leads_nowhere(&draft.before, self.stack, &it))
+        });
+        let assignments = login
             .iter()
-            .map(String::as_str)
-            .filter(|it| *it != "REDIS_URL");
-        let names = Text::list(["REDIS_URL"].into_iter().chain(names), 10);
-        let note = Text::from("The new service redis is named in ").join(names);
-        draft.notes.push(note.ended());
+            .map(|(name, value)| quoted(&format!("{name}={value}")));
+        let assignments = Vec::from_iter(assignments).join(" ");
+        for (name, value) in &others {
+            let arguments = match url.filter(|_| value.contains("://")) {
+                _ if login.contains_key(name) && replaces_data => assignments.clone(),
+                _ if login.contains_key(name) => continue,
+                Some(url) => format!("'{name}={url}'"),
+                None => format!("{name}=VALUE"),
+            };
+            let words = "{} still names another database, which the application may go on using. To use the new, empty one, run `windlass app env {} {}`.";
+            draft
+                .warnings
+                .push(Text::fill(words, [name, &self.old.name, &arguments]));
+        }
+        replaces_data
     }
-    if draft.args.database.is_some() {
-        let words = "DATABASE_URL names the new database, at the host db. `windlass app env {}` lists it, and changes it if the application's driver needs another scheme, such as mysql+pymysql.";
-        draft.notes.push(Text::fill(words, [&draft.name]));
-    }
-    let settings = draft.settings.iter();
-    let values: Assignments<'_> = settings
-        .map(|(name, value)| (name.as_str(), Some(value.clone())))
-        .collect();
-    if !values.is_empty() {
-        env::set_for(compose, &draft.proposal.application, &values)?;
-    }
-    wiring::connect(draft, compose)
+}
+
+/// Whether the variable has the address or the file of a database other than `db`.
+fn names_database(name: &str, value: &str) -> bool {
+    let is_address = name == "PGHOST"
+        || has_word("DB DATABASE MARIADB MYSQL POSTGRES POSTGRESQL", name)
+            && has_word("DSN HOST URI URL", name);
+    let is_file = is_match(r"(?i)sqlite|\.db(\?|\z)", value) && !name.contains("GEO");
+    !value.is_empty() && value != "db" && (is_address || is_file)
 }

@@ -8,13 +8,12 @@ use jiff::{Timestamp, Zoned};
 use windlass_engine::releases::ReleaseRecord;
 use windlass_engine::stored::node_releases;
 use windlass_model::ids::is_full_commit;
-use windlass_model::model::Model;
+use windlass_model::model::{DefinedExt as _, Model, ModelStacksExt as _};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::escape::clean;
 use windlass_report::report::times::moment;
 
-use super::release::ReleasedStack;
-use crate::app::derive::site::leads_to;
+use crate::app::compose::stack_files::ReleasedStack;
 use crate::checkout::Checkout;
 use crate::runtime::runtime;
 use crate::setup::change::RepoChange;
@@ -87,23 +86,24 @@ fn compare(defined: Rows, mut running: Rows) -> (Rows, Vec<String>) {
 
 fn rows(change: &RepoChange) -> Result<Rows> {
     let (model, mut rows) = (change.model()?, Rows::new());
-    for (name, defined) in model.definitions.get("stacks").into_iter().flatten() {
-        let stack = ReleasedStack::open(change, name.as_str())?;
-        let commit = stack.source("commit").map(|id| format!("{id:.7}"));
+    for defined in model.stacks() {
+        let (name, stack) = (&defined.name, ReleasedStack::open(change, &defined.name)?);
+        let commit = stack.compose.source("commit").map(|id| format!("{id:.7}"));
         let time = stack
+            .compose
             .source("time")
             .and_then(|time| time.parse::<Timestamp>().ok());
         let mut sites = model.sites.values();
-        let site = sites.find(|site| leads_to(change, &site.file, name.as_str()));
+        let site = sites.find(|site| site.further().stack.as_ref() == Some(name));
         let cells = [
-            Some(name.to_string()),
+            Some(name.clone()),
             site.and_then(|site| Some(site.hosts.first()?.as_str().to_owned())),
-            commit.or_else(|| defined["version"].as_str().map(str::to_owned)),
+            commit.or_else(|| Some(defined.version.clone())),
             time.map(|time| moment(time, &Zoned::now())),
-            stack.source("subject"),
+            stack.compose.source("subject"),
         ];
         let cells = cells.map(|cell| clean(cell.as_deref().unwrap_or(NONE)));
-        rows.insert(name.to_string(), cells);
+        rows.insert(name.clone(), cells);
     }
     Ok(rows)
 }

@@ -2,17 +2,20 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::app::names::label;
 use anyhow::{Context as _, Result, bail};
 use windlass_adapters::git::checkout;
+use windlass_model::model::ModelStacksExt as _;
 use windlass_model::model::git_address::repository_key;
 use windlass_model::model::names::Label;
 
+use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::source::follow_address;
-use super::release::ReleasedStack;
 use crate::app::source::stored::root_of;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::git;
+use crate::shell_word::quoted;
 
 /// In the checkout's Git configuration, which a push cannot change.
 const SETTING: &str = "windlass.cluster";
@@ -87,13 +90,13 @@ pub fn application(session: &Checkout, name: Option<Label>) -> Result<(Label, St
         folder.is_ok_and(|folder| folder == root) || origin == Some(repository)
     };
     let model = change.model()?;
-    let stacks = model.definitions.get("stacks").into_iter().flatten();
-    let names = stacks.map(|(name, _)| name).filter(|found| {
+    let labels = model.stacks().filter_map(|stack| label(&stack.name));
+    let names = labels.filter(|found| {
         let stack = ReleasedStack::open(&change, found.as_str());
-        name.as_ref().is_none_or(|name| name == *found)
-            && stack.is_ok_and(|stack| stack.source("repository").is_some_and(is_here))
+        name.as_ref().is_none_or(|name| name == found)
+            && stack.is_ok_and(|stack| stack.compose.source("repository").is_some_and(is_here))
     });
-    let name = match Vec::from_iter(names)[..] {
+    let name = match &Vec::from_iter(names)[..] {
         [only] => only.clone(),
         [] => {
             bail!("no such application was added from this checkout: give NAME, and `.` as VERSION")
@@ -106,4 +109,12 @@ pub fn application(session: &Checkout, name: Option<Label>) -> Result<(Label, St
         .is_empty();
     let folder = if is_copy { Path::new(".") } else { &root };
     Ok((name, folder.display().to_string()))
+}
+
+/// A Git command for the owner to type, who may be in the application's checkout.
+pub(super) fn git_in(cluster: &Path, words: &str) -> String {
+    if root_of(cluster) == root_of(Path::new(".")) {
+        return format!("git {words}");
+    }
+    format!("git -C {} {words}", quoted(&cluster.to_string_lossy()))
 }

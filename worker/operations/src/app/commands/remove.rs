@@ -3,9 +3,9 @@
 use anyhow::{Result, ensure};
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use super::advice::git_in;
 use super::delivery::AppEdit;
-use crate::app::derive::site::leads_to;
+use super::own_checkout::git_in;
+use crate::app::derive::leads_to;
 
 pub fn run(edit: &AppEdit<'_>, yes: bool) -> Result<()> {
     let (mut change, stack) = edit.open()?;

@@ -7,20 +7,20 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use git2::{Oid, Repository};
 use windlass_model::model::compose_syntax::COMPOSE_FILES;
+use windlass_model::model::stack::{ServiceKind, Stack};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_service::daemon::app_follow::order::RELEASE_TRAILER;
 
-use crate::app::compose::file::{ComposeFile, is_built, items, literal, short_or};
-use super::delivery::AppEdit;
+use super::delivery::{AppEdit, existing};
 use crate::app::compose::env_file::EnvFile;
-use crate::app::names::normalized;
-use crate::app::source::{paths, provenance};
-use crate::app::source::paths::PathUse;
-use super::release::ReleasedStack;
+use crate::app::compose::file::{ComposeFile, RELEASE_KEYS, is_built, literal};
+use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::image;
-use crate::setup::{placement, git};
+use crate::app::names::normalized;
+use crate::app::source::paths::{self, PathUse};
 use crate::setup::change::RepoChange;
+use crate::setup::{git, placement};
 
 const SEARCHED_COMMITS: &str = "--max-count=200";
 
@@ -30,11 +30,11 @@ struct StackVersion {
     compose: ComposeFile,
     /// Each service's image or build context.
     origins: BTreeMap<String, String>,
-    /// By their paths in the stack's folder, without env files.
+    /// The files other than env files, by their paths in the stack's folder.
     files: BTreeMap<String, Oid>,
 }
 
-/// By their paths in the stack's folder.
+/// The mounted files that a rollback changes, by their paths in the stack's folder.
 #[derive(Default)]
 struct RestoredFiles {
     /// `None` deletes the file.
@@ -60,7 +60,7 @@ pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
         stack.restore_dropped(edit.session, edit.name)?;
     }
     let mut files = RestoredFiles::default();
-    if !contexts.is_empty() || now.source("commit") != target.source("commit") {
+    if !contexts.is_empty() || now.compose.source("commit") != target.compose.source("commit") {
         files = mounted_files(&repository, &dir, &now, &target)?;
     }
     for path in &contexts {
@@ -80,29 +80,45 @@ pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
             None => change.delete(&path),
         }
     }
-    for key in provenance::OF_RELEASE {
-        provenance::set(&mut stack.compose, key, target.source(key).as_deref())?;
+    for key in RELEASE_KEYS {
+        stack
+            .compose
+            .set_source(key, target.compose.source(key).as_deref())?;
     }
     change.put(&stack.compose.path, &stack.compose.text);
     change.verify(edit.session)?;
     let model = change.model()?;
-    let version = match target.source("commit") {
-        Some(id) => clean(&format!("{id:.7}")),
-        None => clean(
-            placement::stack(&model, edit.name)["version"]
-                .as_str()
-                .unwrap_or_default(),
-        ),
-    };
+    let defined = existing(&model, edit.name)?;
+    let commit = target.compose.source("commit").map(|id| format!("{id:.7}"));
+    let version = clean(commit.as_ref().unwrap_or(&defined.version));
     let headline = Text::fill("{} is back at the version {}.", [&stack.folder, &version]);
     let mut message =
         Message::new(Level::Fine, headline).about("Its variables and data stay as they are.");
     message.about.extend(files.sentences());
+    message.about.extend(about_jobs(&change, defined));
     edit.deliver(
         change,
         &format!("Roll back {} to {version}", edit.name),
         message,
     )
+}
+
+/// An older migration may not understand the newer schema.
+fn about_jobs(change: &RepoChange, stack: &Stack) -> Option<Text> {
+    let jobs = stack
+        .services
+        .iter()
+        .filter(|(_, it)| it.kind == ServiceKind::Job);
+    let jobs = Vec::from_iter(jobs.map(|(name, _)| name));
+    let words = match placement::has_feature(change, "job_history") {
+        true => {
+            "These jobs do not run again for this version, if they have run for it and for a newer one: "
+        }
+        false => {
+            "Run `windlass component update` and push that first. Until then, a changed variable runs these older jobs against the newer data: "
+        }
+    };
+    (!jobs.is_empty()).then(|| Text::told(words).join(Text::list(jobs, 5)).ended())
 }
 
 /// The stack in each commit that changed it, oldest first. `limit` is an argument of `git rev-list`.
@@ -221,8 +237,7 @@ fn restore_origins(
             continue;
         };
         if let Some((variable, value)) = stack.through_variable(node, old) {
-            stack.dotenv.set(&variable, &value);
-            change.put(&format!("{}/.env", stack.folder), stack.dotenv.text());
+            stack.set_variable(change, &variable, &value);
         } else {
             images.push((node.clone(), literal(old)));
         }
@@ -268,9 +283,8 @@ impl StackVersion {
         compose.variables = EnvFile::parse(".env", &take(".env").unwrap_or_default())?.values();
         let mut origins = BTreeMap::new();
         for (name, service) in compose.services() {
-            let env_files = items(&service, "env_file").iter();
-            for path in env_files.filter_map(|item| compose.value(short_or(item, "path")?)) {
-                files.remove(path.trim_start_matches("./"));
+            for env_file in compose.env_files(&service) {
+                files.remove(&env_file.path);
             }
             // An older database may be unable to read its files.
             let origin = compose
@@ -286,10 +300,6 @@ impl StackVersion {
         })
     }
 
-    fn source(&self, key: &str) -> Option<String> {
-        self.compose.field(self.compose.tree.get("x-source")?, key)
-    }
-
     fn below(&self, path: &str) -> impl Iterator<Item = (&String, &Oid)> {
         let path = normalized(Path::new(path));
         self.files
@@ -299,7 +309,10 @@ impl StackVersion {
 
     /// Adding or removing a service makes no new version.
     fn is_like(&self, other: &Self) -> bool {
-        let commits = self.source("commit").zip(other.source("commit"));
+        let commits = self
+            .compose
+            .source("commit")
+            .zip(other.compose.source("commit"));
         commits.is_none_or(|(own, theirs)| own == theirs)
             && self.origins.iter().all(|(name, own)| {
                 let theirs = other.origins.get(name);

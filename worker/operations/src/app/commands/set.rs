@@ -1,149 +1,119 @@
-//! `windlass app set`: applies options of `app add` to an application that exists. Each part drops
-//! the options that the stack already meets, and the rest goes through the code of `app add`.
-
-mod address;
-mod derived;
-mod servers;
-mod volumes;
+//! `windlass app set`: applies options of `app add` to an application that exists.
 
 use anyhow::{Result, ensure};
 use windlass_model::finding::Findings;
-use windlass_model::model::{self, Model};
+use windlass_model::model::stack::{Replacement, ServiceKind, Stack};
+use windlass_model::model::{self, ModelStacksExt as _};
 use windlass_report::report::findings;
-use windlass_report::report::message::{Level, Message, Step, Text};
+use windlass_report::report::message::{Level, Message, Text};
 
-use crate::app::compose::file::ComposeFile;
-use super::delivery::AppEdit;
-use crate::app::derive::draft::StackDraft;
-use crate::app::options::AppAddition;
-use crate::app::proposal::AppProposal;
-use crate::app::compose::secrets::StackSecrets;
-use super::warnings::is_new;
-use crate::app::derive::{database, site, services};
-use super::{env, summary};
-use crate::setup::{placement, dns_records};
+use super::delivery::{AppEdit, existing};
+use super::former_servers::{self, NewDatabase};
+use super::summary;
 use crate::BuiltInFiles;
-use crate::setup::change::RepoChange;
+use crate::app::derive::{self, Difference, StackDraft};
+use crate::app::description::AppDescription;
+use crate::app::options::{AddOptions, AppSettings, DatabaseOption};
+use crate::app::proposal::{self, AppProposal};
+use crate::app::source::given::AppSource;
+use crate::setup::placement;
 
-/// `takes_any_database`: the owner has named no kind, so the one that the stack has will do.
-pub fn run(
-    edit: &AppEdit<'_>,
-    files: &BuiltInFiles,
-    args: &AppAddition,
-    takes_any_database: bool,
-) -> Result<()> {
-    let session = edit.session;
-    let (mut change, stack) = edit.open()?;
-    let (mut compose, before) = (stack.compose, change.model()?);
-    let known = model::load(change.snapshot()).findings;
-    if let Some(node) = &args.node {
-        ensure!(before.nodes.contains_key(node), "there is no node {node}");
-    }
-    let mut proposal = proposal(edit, &change, &compose, args)?;
-    servers::review(session, &change, &before, &mut proposal, takes_any_database)?;
-    let review = volumes::review(session, &before, &mut compose, &mut proposal)?;
-    replace_migration(&before, &mut compose, &mut proposal)?;
-
-    let mut draft = StackDraft::new(&proposal, &change)?;
-    draft.notes.extend(review.notes);
-    draft.warnings.extend(review.warnings);
-    servers::warn_of_other_databases(session, &mut draft, &before);
-    address::apply(session, &mut draft, &mut change, &before, &mut compose)?;
-    site::require_password(&mut draft, &mut change)?;
-    servers::connect(&mut draft, &mut change, &before, &mut compose)?;
-    wiring::extend(&mut draft, &mut compose)?;
-    if proposal.args.database.is_some() {
-        database::provide((session, files), &mut draft, &mut change, &before, &compose)?;
-    }
-    change.put(&compose.path, &compose.text);
-    for (name, value) in &draft.secrets.values {
-        change.put_secret(&before, name, value)?;
-    }
-    pin(&mut draft, &mut change, &before, &compose.path)?;
-    change.make_secrets(session)?;
-    change.verify(session)?;
-    volumes::verify(&*change.model()?, &proposal, args)?;
-    if review.has_moved {
-        volumes::verify_move(&known, &model::load(change.snapshot()).findings)?;
-    }
-    deliver(edit, change, &draft, (&before, &known))
+pub fn run(edit: &AppEdit<'_>, files: &BuiltInFiles, settings: &AppSettings) -> Result<()> {
+    let draft = edit.draft()?;
+    let known = model::load(draft.change.snapshot()).findings;
+    let draft = plan(draft, files, settings, &known)?;
+    draft.change.verify(edit.session)?;
+    deliver(edit, draft, &known)
 }
 
-fn proposal(
-    edit: &AppEdit<'_>,
-    change: &RepoChange,
-    compose: &ComposeFile,
-    args: &AppAddition,
-) -> Result<AppProposal> {
-    let changes_services = args.database.is_some()
-        || args.redis.is_some()
-        || args.migrate.is_some()
-        || !args.volumes.is_empty();
-    let changes_site =
-        !args.hosts.is_empty() || args.port.is_some() || args.health.is_some() || args.password;
+/// `known` are the findings before the command.
+pub(crate) fn plan<'a>(
+    mut draft: StackDraft<'a>,
+    files: &BuiltInFiles,
+    settings: &AppSettings,
+    known: &Findings,
+) -> Result<StackDraft<'a>> {
     ensure!(
-        changes_services || changes_site,
+        settings.database != Some(DatabaseOption::None),
+        "`app set` removes no database: see `windlass help databases`"
+    );
+    ensure!(
+        settings.concerns_services() || settings.concerns_site(),
         "give an option, such as --host or --port: `windlass app set --help` lists them"
     );
-    let service = args.service.as_deref();
-    service.map(|name| compose.service(name)).transpose()?;
-    let mut proposal = AppProposal::default();
-    proposal.args.clone_from(args);
-    proposal.secrets = StackSecrets::of(edit.name, change.snapshot());
-    if changes_services {
-        let services = compose.application(service)?.into_iter();
-        proposal.application = services.map(|(name, _)| name).collect();
+    let (model, service) = (draft.before.clone(), settings.service.as_deref());
+    let stack = existing(&model, draft.name())?;
+    placement::require_node(&model, settings.node.as_ref())?;
+    service
+        .map(|name| draft.compose.service(name))
+        .transpose()?;
+    let mut old = AppDescription::empty(&stack.name, &model);
+    if settings.concerns_site() {
+        old.read_site(&model, stack, settings)?;
     }
-    Ok(proposal)
-}
-
-/// A job that exists only gets the new command.
-fn replace_migration(
-    before: &Model,
-    compose: &mut ComposeFile,
-    proposal: &mut AppProposal,
-) -> Result<()> {
-    let job = &placement::stack(before, &proposal.secrets.stack)["services"]["migrate"];
-    let Some(line) = proposal.args.migrate.take_if(|_| !job.is_null()) else {
-        return Ok(());
+    let new = if settings.concerns_services() {
+        old.read_services(&model, stack, &draft.compose, service)?;
+        propose(&mut draft, stack, &old, settings)?
+    } else {
+        old.with(settings)?
     };
-    ensure!(
-        job["kind"] == "job",
-        "the service migrate in {} is no job: change its command there",
-        compose.path
-    );
-    compose.set("migrate", "command", &wiring::command(&line))
+    let difference = Difference {
+        old: &old,
+        new: &new,
+        existing: Some(stack),
+    };
+    derive::apply(&mut draft, files, &difference)?;
+    derive::place(&mut draft, &difference)?;
+    draft.change.make_secrets(draft.session)?;
+    derive::verify_volumes(&draft, &difference, known)?;
+    Ok(draft)
 }
 
-/// New volumes join the stack's other data, unless the owner has chosen a node.
-fn pin(
+/// Completes the options from the application's sources, as `app add` would have.
+fn propose(
     draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    before: &Model,
-    file: &str,
-) -> Result<()> {
-    if change.model().is_ok() {
-        return Ok(());
+    stack: &Stack,
+    old: &AppDescription,
+    settings: &AppSettings,
+) -> Result<AppDescription> {
+    let former = former_servers::replaced_addresses(draft, stack, old, settings)?;
+    let options = AddOptions {
+        settings: former_servers::with_former_engine(settings, &former),
+        ..AddOptions::default()
+    };
+    let mut proposal = AppProposal::new(
+        &options,
+        old.with(&options.settings)?,
+        draft.secrets.clone(),
+    );
+    let scratch = tempfile::tempdir()?;
+    let source = AppSource::of_stack(
+        draft.session.repo(),
+        stack,
+        old.main_service(),
+        scratch.path(),
+    )?;
+    let image = proposal::amend(&mut proposal, &source, old, &former)?;
+    let mut new = proposal.app;
+    draft.warnings.extend(proposal.warnings);
+    if old.database.is_none() && new.database.is_some() {
+        let image = image.as_ref();
+        NewDatabase {
+            stack,
+            old,
+            settings,
+            image,
+        }
+        .review(draft, &mut new);
     }
-    let services = placement::entries(&placement::stack(before, &draft.name)["services"]);
-    let mut pinned = services.filter(|(_, service)| service["nodes"][1].is_null());
-    let present = pinned.find_map(|(_, service)| service["nodes"][0].as_str()?.parse().ok());
-    let node = draft.args.node.clone().or(present);
-    let notes = placement::pin_new(change, file, node.as_ref())?;
-    draft.notes.extend(notes);
-    Ok(())
+    Ok(new)
 }
 
-fn deliver(
-    edit: &AppEdit<'_>,
-    change: RepoChange,
-    draft: &StackDraft<'_>,
-    (before, known): (&Model, &Findings),
-) -> Result<()> {
-    let (console, after) = (edit.session.console(), change.model()?);
-    let (layout, snapshot) = (console.layout(), change.snapshot());
+fn deliver(edit: &AppEdit<'_>, draft: StackDraft<'_>, known: &Findings) -> Result<()> {
+    let (console, before, after) = (edit.session.console(), &draft.before, draft.change.model()?);
+    let (layout, snapshot) = (console.layout(), draft.change.snapshot());
     let loaded = model::load(snapshot).findings.into_iter();
-    let mut caused: Findings = loaded.filter(|it| is_new(it, known)).collect();
+    let mut caused: Findings = loaded.filter(|it| summary::is_new(it, known)).collect();
     caused.extend(model::stack_changes(before, &after, snapshot, &|_| false));
     let mut warnings = findings::text(&caused, snapshot, edit.session.style());
     warnings.extend(
@@ -153,27 +123,23 @@ fn deliver(
             .map(|it| layout.beside("warning: ", it)),
     );
 
-    let mut paths = change.paths();
+    let mut paths = draft.change.paths();
     paths.retain(|path| !path.starts_with("components/") && !path.starts_with("secrets/"));
     let headline = Text::from("Changed ").join(Text::list(paths, 6));
     let mut message = Message::new(Level::Fine, headline.ended());
-    let mut notes = draft.notes.clone();
-    notes.extend(env::encrypted(&draft.secrets));
-    let [old, new] = [before, &*after].map(|model| placement::stack(model, edit.name));
-    notes.extend(summary::interruptions(new, |service| {
-        old["replacement"][service] == "beside" && new["services"][service]["kind"] == "published"
-    }));
-    let [old, new] = [before, &*after].map(dns_records::needed);
-    let records = dns_records::changes(&layout, &old, &new);
-    if !records.is_empty() {
-        let step = Step::new("Set the DNS records below, and verify them:");
-        message = message.step(step.command("windlass doctor --dns"));
+    let mut notes = draft.all_notes();
+    if let Some((old, new)) = before.stack(edit.name).zip(after.stack(edit.name)) {
+        notes.extend(summary::interruptions(new, |service| {
+            old.replacement.get(service.name.as_str()) == Some(&Replacement::Beside)
+                && service.kind == ServiceKind::Published
+        }));
     }
+    let records = summary::dns_changes(&layout, before, &after, &mut message);
     if !warnings.is_empty() {
         console.error(&warnings);
     }
     let subject = format!("Change the settings of {}", edit.name);
-    edit.deliver(change, &subject, message)?;
+    edit.deliver(draft.change, &subject, message)?;
     let notes = String::from_iter(notes.iter().map(|note| layout.paragraph(note)));
     for details in [notes, records].iter().filter(|text| !text.is_empty()) {
         console.text(&format!("\n{details}"));

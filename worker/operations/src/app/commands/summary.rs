@@ -1,192 +1,180 @@
-//! Tells the owner what `app add` has understood, what is not kept, and which releases interrupt the site.
+//! Tells the owner what a command has understood, which data is not kept, and which releases interrupt the site.
 
 use std::fmt::Write as _;
 use std::path::Path;
 
-use serde_json::Value;
-use windlass_model::finding::Finding;
-use windlass_model::model::Model;
+use windlass_model::finding::{Finding, Findings, Severity};
+use windlass_model::model::stack::{Replacement, Service, ServiceKind, Stack};
+use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_report::report::terminal::Layout;
 
-use crate::app::derive::draft::StackDraft;
+use crate::app::derive::StackDraft;
 use crate::app::names::folder_of;
 use crate::app::options::AppDatabase;
-use crate::setup::placement::stack;
 use crate::app::proposal::AppProposal;
-use crate::checkout::Checkout;
+use crate::app::source::folder::read_text;
 use crate::remote_worker::deploy_step;
 use crate::setup::{dns_records, git};
 
-pub(crate) fn report(
-    session: &Checkout,
+/// Prints the result of `app add`.
+pub(super) fn report(
     draft: &StackDraft<'_>,
-    before: &Model,
+    proposal: &AppProposal,
     after: &Model,
     push_sources: Option<Step>,
 ) {
+    let (session, app) = (draft.session, &proposal.app);
     let (layout, has_tls) = (session.console().layout(), after.cluster.acme.is_some());
     let scheme = if has_tls { "https" } else { "http" };
-    let urls = draft
-        .args
+    let urls = app
+        .site
         .hosts
         .iter()
         .map(|host| format!("{scheme}://{host}"));
     let headline =
-        Text::fill("Added {} for ", [format!("stacks/{}", draft.name)]).join(Text::list(urls, 3));
+        Text::fill("Added {} for ", [format!("stacks/{}", app.name)]).join(Text::list(urls, 3));
     let mut message = Message::new(Level::Fine, headline.words(". No machine has changed yet."));
-    let warnings = Vec::from_iter(draft.proposal.warnings.iter().chain(&draft.warnings));
+    let warnings = Vec::from_iter(proposal.warnings.iter().chain(&draft.warnings));
     if !warnings.is_empty() {
         message = message.about(Text::told("Read the warnings below."));
     }
-    let records = dns_records::changes(
-        &layout,
-        &dns_records::needed(before),
-        &dns_records::needed(after),
-    );
-    if !records.is_empty() {
-        let step = Step::new("Set the DNS records below, and verify them:");
-        message = message.step(step.command("windlass doctor --dns"));
-    }
+    let records = dns_changes(&layout, &draft.before, after, &mut message);
     if has_tls && git::run(session.repo(), &["remote"]).is_ok_and(|remotes| remotes.is_empty()) {
         message = message.step(Step::new("Install the worker:").command("windlass worker install"));
     }
-    message = push_sources
-        .into_iter()
-        .chain([deploy_step(session, draft.args.no_commit)])
-        .fold(message, Message::step);
-    let mut details = understood(&layout, draft, before, after);
-    for warning in warnings {
-        details += &layout.beside("warning: ", warning);
+    message.steps.extend(push_sources);
+    message
+        .steps
+        .push(deploy_step(session, proposal.options.no_commit));
+    let stack = after.stack(&app.name);
+    let mut details = stack
+        .map(|it| understood(&layout, draft, proposal, it))
+        .unwrap_or_default();
+    details.extend(
+        warnings
+            .into_iter()
+            .map(|it| layout.beside("warning: ", it)),
+    );
+    let text = layout.with_details(&message, &format!("{details}\n{records}"));
+    session.console().text(&text);
+}
+
+/// Returns the table of the DNS records that change, and adds their step to the message.
+pub(super) fn dns_changes(
+    layout: &Layout,
+    before: &Model,
+    after: &Model,
+    message: &mut Message,
+) -> String {
+    let [old, new] = [before, after].map(dns_records::needed);
+    let records = dns_records::changes(layout, &old, &new);
+    if !records.is_empty() {
+        let step = Step::new("Set the DNS records below, and verify them:");
+        message.steps.push(step.command("windlass doctor --dns"));
     }
-    session
-        .console()
-        .text(&layout.with_details(&message, &format!("{details}\n{records}")));
+    records
 }
 
 /// The table, and the sentences below it.
-fn understood(layout: &Layout, draft: &StackDraft<'_>, before: &Model, after: &Model) -> String {
-    let (stack, proposal) = (stack(after, &draft.name), draft.proposal);
-    let rows = proposal.rows.iter().cloned();
-    let rows = Vec::from_iter(rows.chain(folder_rows(stack, proposal)));
-    let mut details = layout.table(["WHAT", "VALUE", "FROM"], &rows) + "\n";
+fn understood(
+    layout: &Layout,
+    draft: &StackDraft<'_>,
+    proposal: &AppProposal,
+    stack: &Stack,
+) -> String {
+    let (app, main) = (&proposal.app, proposal.app.main_service());
+    let folders = stack
+        .services
+        .get(main)
+        .map(Service::persistent_paths)
+        .unwrap_or_default();
+    let mut rows = proposal.rows.clone();
+    for &folder in &folders {
+        let known = proposal.volume_rows.get(folder).cloned();
+        let [value, source] = known.unwrap_or_else(|| [folder.to_owned(), proposal.file.clone()]);
+        rows.push(["kept folder".to_owned(), value, source]);
+    }
+    if folders.is_empty() {
+        rows.push(["kept folders", "none found", "set with --volume NAME:PATH"].map(str::to_owned));
+    }
     let mut corrections = Text::fill(
         "To correct a row, give its option to `windlass app set {}`.",
-        [&draft.name],
+        [&app.name],
     );
-    if !draft.args.no_commit {
+    if !proposal.options.no_commit {
         corrections =
             corrections.words(" To add the application again, first run `git reset --keep HEAD~`.");
     }
-    details += &layout.paragraph(&corrections);
-    if proposal.is_database_guessed
-        && draft.args.database == Some(AppDatabase::PostgresCluster)
-        && !before
+    let mut notes = vec![corrections];
+    if !proposal.options.settings.wants_database()
+        && app.database_kind() == Some(AppDatabase::PostgresCluster)
+        && !draft
+            .before
             .nodes
             .values()
-            .any(|node| node.has_role("postgresql"))
+            .any(|it| it.has_role("postgresql"))
     {
-        details += &layout.paragraph(&Text::told(
+        notes.push(Text::told(
             "The database is of the kind postgres-cluster, which installs PostgreSQL and etcd on the nodes so that it can fail over. \
              The light choice is a container: add the application again with `--database postgres`.",
         ));
     }
-    let serving = |name: &str| {
-        name == proposal.site.0
-            || proposal
-                .application
-                .first()
-                .is_some_and(|main| main == name)
-            || stack["servers"].get(name).is_some()
-    };
-    for note in draft
-        .notes
-        .iter()
-        .chain(&kept(stack, &proposal.application))
-        .chain(&interruptions(stack, serving))
-    {
-        details += &layout.paragraph(note);
-    }
-    details
-}
-
-/// The paths at which a service's writes outlast its container.
-pub(crate) fn kept_folders(service: &Value) -> Vec<&str> {
-    let mounts = service["mounts"].as_array().into_iter().flatten();
-    let lasting = mounts.filter(|mount| {
-        mount["read_only"] != true
-            && mount["source"]
-                .as_str()
-                .is_some_and(|source| !source.is_empty())
-    });
-    lasting
-        .filter_map(|mount| mount["target"].as_str())
-        .collect()
-}
-
-fn folder_rows(stack: &Value, proposal: &AppProposal) -> Vec<[String; 3]> {
-    let main = proposal.application.first().map_or("", String::as_str);
-    let folders = kept_folders(&stack["services"][main]).into_iter();
-    let mut rows = Vec::from_iter(folders.map(|folder| {
-        let known = proposal.kept_folders.get(folder).cloned();
-        let (value, source) = known.unwrap_or_else(|| (folder.to_owned(), proposal.file.clone()));
-        ["kept folder".to_owned(), value, source]
-    }));
-    if rows.is_empty() {
-        rows.push(["kept folders", "none found", "set with --volume NAME:PATH"].map(str::to_owned));
-    }
-    rows
-}
-
-fn kept(stack: &Value, application: &[String]) -> Option<Text> {
-    let main = application.first()?;
-    let folders = kept_folders(&stack["services"][main]);
-    Some(if folders.is_empty() {
-        Text::fill(
+    notes.extend(draft.all_notes());
+    notes.push(match folders.is_empty() {
+        true => Text::fill(
             "{} has no volume, so each release or restart loses the files that it writes.",
             [main],
-        )
-    } else {
-        Text::fill(
+        ),
+        false => Text::fill(
             "Each release or restart loses the files that {} writes outside ",
             [main],
         )
         .join(Text::list(folders, 5))
-        .ended()
-    })
+        .ended(),
+    });
+    notes.extend(interruptions(stack, |service| {
+        let name = service.name.as_str();
+        name == app.site.service || name == main || stack.servers.contains_key(name)
+    }));
+    let notes = String::from_iter(notes.iter().map(|note| layout.paragraph(note)));
+    layout.table(["WHAT", "VALUE", "FROM"], &rows) + "\n" + &notes
 }
 
-/// A sentence for each of these services that is down while it is replaced.
-pub(crate) fn interruptions(stack: &Value, counts: impl Fn(&str) -> bool) -> Vec<Text> {
-    let reasons = stack["replacement"].as_object().into_iter().flatten();
+/// A sentence for each service that `counts`, and that is down while it is replaced.
+pub(super) fn interruptions(stack: &Stack, counts: impl Fn(&Service) -> bool) -> Vec<Text> {
     let (mut sentences, mut servers) = (Vec::new(), Vec::new());
-    for (name, reason) in reasons.filter(|(name, reason)| counts(name) && *reason != "beside") {
-        let service = &stack["services"][name];
-        if service["kind"] == "published" && !service["nodes"][1].is_null() {
-            continue;
-        }
-        match reason.as_str() {
-            Some("server") => servers.push(name),
-            Some("volume") => sentences.push(
+    for (name, service) in stack.services.iter().filter(|(_, it)| counts(it)) {
+        let has_several = service.kind == ServiceKind::Published && service.nodes.len() > 1;
+        match stack.replacement.get(name).filter(|_| !has_several) {
+            None | Some(Replacement::Beside) => {}
+            Some(Replacement::Server) => servers.push(name),
+            Some(Replacement::Volume) => sentences.push(
                 Text::fill("Each release interrupts {}, which stops first because it writes to a volume. ", [name])
                     .words("If two containers can share those files, give it `deploy: { update_config: { order: start-first } }`."),
             ),
-            _ => sentences.push(Text::fill("Each release interrupts {}, which stops first.", [name])),
+            Some(_) => sentences.push(Text::fill("Each release interrupts {}, which stops first.", [name])),
         }
     }
     if !servers.is_empty() {
-        sentences.push(
-            Text::from("A database or cache is down while a change replaces it: ")
-                .join(Text::list(servers, 5))
-                .ended(),
-        );
+        let start = Text::from("A database or cache is down while a change replaces it: ");
+        sentences.push(start.join(Text::list(servers, 5)).ended());
     }
     sentences
 }
 
-/// Findings in the application's own files, whose lines may hold passwords and are not shown.
-pub(crate) fn listed(label: &str, findings: &[Finding]) -> String {
+/// Whether a change has caused this warning. Lines move, so only the findings' files are compared.
+pub(super) fn is_new(finding: &Finding, before: &Findings) -> bool {
+    let file = |finding: &Finding| finding.at.as_ref().map(|at| at.file.clone());
+    finding.severity == Severity::Warning
+        && !before
+            .iter()
+            .any(|old| old.message == finding.message && file(old) == file(finding))
+}
+
+/// Lists findings in the application's own files, whose lines may hold passwords and are not shown.
+pub(super) fn listed(label: &str, findings: &[Finding]) -> String {
     let mut text = String::new();
     for finding in findings {
         let place = finding.at.as_ref().map(|at| match at.line {
@@ -210,7 +198,7 @@ pub(crate) fn listed(label: &str, findings: &[Finding]) -> String {
 }
 
 /// Moves a finding from the stack's `folder`, which is not written yet, to the owner's Compose file.
-pub(crate) fn relocate(finding: &mut Finding, folder: &str, edited: &str, file: &Path) {
+pub(super) fn relocate(finding: &mut Finding, folder: &str, edited: &str, file: &Path) {
     let dir = folder_of(file);
     let moved = |text: &str| {
         text.replace(&format!("{folder}/compose.yaml"), &file.to_string_lossy())
@@ -223,7 +211,7 @@ pub(crate) fn relocate(finding: &mut Finding, folder: &str, edited: &str, file: 
         .map(|hint| moved(hint).replace(".env, which Git must not ignore", ".env"));
     let Some(at) = &mut finding.at else { return };
     at.file = moved(&at.file);
-    let original = super::folder::read_text(Path::new(&at.file)).unwrap_or_default();
+    let original = read_text(Path::new(&at.file)).unwrap_or_default();
     let line = edited
         .lines()
         .nth(at.line.saturating_sub(1) as usize)

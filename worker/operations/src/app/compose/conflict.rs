@@ -5,11 +5,9 @@ use anyhow::{Result, bail, ensure};
 use serde_json::{Map, Value};
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, STORED_TREE};
 
-use super::file::ComposeFile;
 use super::document;
 use super::env_file::EnvFile;
-use crate::app::source::provenance;
-use crate::app::source::provenance::OF_RELEASE;
+use super::file::{ComposeFile, RELEASE_KEYS};
 
 const ENV_FILE: &str = "/.env";
 const SOURCE: &str = "x-source";
@@ -45,13 +43,12 @@ pub(crate) fn resolve(path: &str, texts: [String; 3]) -> Result<ResolvedStack> {
     }
     let [base, pushed, own] = texts.map(|text| ComposeFile::parse(path, text));
     let (base, pushed, mut own) = (base?, pushed?, own?);
-    let source = |file: &ComposeFile, key: &str| file.field(file.tree.get(SOURCE)?, key);
-    let [old, newer, chosen] = [&base, &pushed, &own].map(|file| source(file, "commit"));
+    let [old, newer, chosen] = [&base, &pushed, &own].map(|file| file.source("commit"));
     let mut merge = KeyMerge::default();
     if newer != old && chosen == old {
         // A subject needs escapes that `document` does not write.
-        for key in OF_RELEASE {
-            provenance::set(&mut own, key, source(&pushed, key).as_deref())?;
+        for key in RELEASE_KEYS {
+            own.set_source(key, pushed.source(key).as_deref())?;
         }
     } else if newer != old && newer != chosen {
         merge.keeps_version = true;
@@ -105,7 +102,7 @@ fn comments(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn is_version(path: &[&str], value: Option<&Value>) -> bool {
-    matches!(path, [SOURCE, key] if OF_RELEASE.contains(key))
+    matches!(path, [SOURCE, key] if RELEASE_KEYS.contains(key))
         || value
             .and_then(Value::as_str)
             .is_some_and(|text| text.starts_with(STORED_TREE))

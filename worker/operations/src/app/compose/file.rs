@@ -2,21 +2,36 @@
 //! serving all its aliases.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
+use windlass_model::collect::prefer;
 use windlass_model::model::compose_syntax::expanded;
 use windlass_model::yaml::{Written, YamlContent, as_tree};
 
 use crate::app::image;
+use crate::app::names::normalized;
 use crate::setup::yaml_edit;
 use crate::setup::yaml_edit::scalar;
 
+/// The keys of `x-source` that name the released commit.
+pub(crate) const RELEASE_KEYS: [&str; 3] = ["commit", "subject", "time"];
+
+/// An entry of `env_file`.
+pub(crate) struct EnvFileEntry {
+    /// The path from the Compose file's folder.
+    pub(crate) path: String,
+    pub(crate) is_raw: bool,
+    pub(crate) is_required: bool,
+}
+
+#[derive(Clone)]
 pub(crate) struct ComposeFile {
-    /// For messages.
+    /// The path that messages name.
     pub(crate) path: String,
     pub(crate) text: String,
     pub(crate) tree: Written,
-    /// Those of `.env` that are no secrets.
+    /// The variables of `.env` that are no secrets.
     pub(crate) variables: BTreeMap<String, String>,
 }
 
@@ -46,7 +61,7 @@ impl ComposeFile {
             .collect()
     }
 
-    /// Without those that a profile switches off.
+    /// The services that no profile switches off.
     pub(crate) fn services(&self) -> Vec<(String, Written)> {
         let active = self.variables.get("COMPOSE_PROFILES");
         let is_active = |profile: &Written| {
@@ -74,6 +89,51 @@ impl ComposeFile {
 
     pub(crate) fn field(&self, map: &Written, key: &str) -> Option<String> {
         self.value(map.get(key)?)
+    }
+
+    /// A key of `x-source`.
+    pub(crate) fn source(&self, key: &str) -> Option<String> {
+        self.field(self.tree.get("x-source")?, key)
+    }
+
+    /// Sets or removes a key of `x-source`.
+    pub(crate) fn set_source(&mut self, key: &str, value: Option<&str>) -> Result<()> {
+        let Some(value) = value else {
+            return self.edit(|text| yaml_edit::remove_key(text, &["x-source"], key));
+        };
+        // The loader searches the file's text for `!reset`, and the pre-push hook for `tree://`.
+        let written = scalar(&literal(value))
+            .replace('!', r"\x21")
+            .replace("://", r"\x3a//");
+        self.edit(|text| yaml_edit::set(text, &["x-source", key], &written))
+    }
+
+    /// The keys that the services of a generated file share.
+    pub(crate) fn app_anchor(&self) -> Option<&Written> {
+        let anchor = self.tree.get("x-app");
+        anchor.filter(|it| it.is_map() && self.text.contains("\nx-app: &app\n"))
+    }
+
+    /// A service's env files, except for those with an absolute path.
+    pub(crate) fn env_files(&self, service: &Written) -> Vec<EnvFileEntry> {
+        let entries = items(service, "env_file").iter().filter_map(|item| {
+            let path = self.value(short_or(item, "path")?)?;
+            (!path.starts_with(['/', '~'])).then(|| EnvFileEntry {
+                path: normalized(Path::new(&path)).display().to_string(),
+                is_raw: item.get("format").is_some(),
+                is_required: self.field(item, "required").is_none_or(|it| it != "false"),
+            })
+        });
+        entries.collect()
+    }
+
+    /// Adds a named volume to the top-level `volumes`. A data folder needs no entry.
+    pub(crate) fn declare_volume(&mut self, name: &str) -> Result<()> {
+        let declared = self.tree.get("volumes").and_then(|all| all.get(name));
+        if name.starts_with('.') || declared.is_some() {
+            return Ok(());
+        }
+        self.edit(|text| yaml_edit::set(text, &["volumes", name], "{}"))
     }
 
     pub(crate) fn dockerfile(&self, service: &Written) -> String {
@@ -269,13 +329,6 @@ fn tree_of(path: &str, text: &str) -> Result<Written> {
     })
 }
 
-/// Keeps the candidates that fit, unless none does.
-pub(crate) fn prefer<T>(candidates: &mut Vec<T>, fits: impl Fn(&T) -> bool) {
-    if candidates.iter().any(&fits) {
-        candidates.retain(fits);
-    }
-}
-
 pub(crate) fn items<'n>(map: &'n Written, key: &str) -> &'n [Written] {
     map.get(key).map_or(&[], |node| match &node.value {
         YamlContent::List(items) => items,
@@ -317,7 +370,7 @@ pub(crate) fn leaves<'n>(node: &'n Written, skipped: &[&str]) -> Vec<&'n Written
     }
 }
 
-/// As one line of YAML.
+/// The node as one line of YAML.
 pub(crate) fn flow(node: &Written) -> String {
     match &node.value {
         YamlContent::Map(entries) => map(entries
@@ -344,8 +397,8 @@ pub(crate) fn merged<'k>(old: Option<&'k Written>, new: Vec<(&'k str, String)>) 
         .into_iter()
         .flat_map(|node| node.entries())
         .map(|(key, value)| (key.as_str(), flow(value)));
-    let kept = Vec::from_iter(old.filter(|(key, _)| new.iter().all(|(other, _)| other != key)));
-    map(kept.into_iter().chain(new))
+    let others = Vec::from_iter(old.filter(|(key, _)| new.iter().all(|(other, _)| other != key)));
+    map(others.into_iter().chain(new))
 }
 
 /// `depends_on` in its long form.
@@ -395,7 +448,7 @@ impl<'n> EnvironmentEntry<'n> {
             .collect()
     }
 
-    /// For `ComposeFile::replace`. `None` for a name alone.
+    /// The change for `ComposeFile::replace`. `None` for a name without a value.
     pub(crate) fn changed_to(&self, value: &str) -> Option<(Written, String)> {
         let before = self.node.text()?.strip_suffix(self.value?)?;
         Some((self.node.clone(), format!("{before}{value}")))

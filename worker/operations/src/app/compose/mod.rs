@@ -8,4 +8,5 @@ pub(super) mod merge;
 pub(super) mod mounts;
 pub(super) mod ports;
 pub(super) mod secrets;
+pub(super) mod stack_files;
 pub(super) mod variables;

@@ -13,9 +13,9 @@ use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
 
 use super::env_file::EnvFile;
-use crate::app::words::{has_word, is_match};
+use crate::app::words::{find, has_word, is_match};
 
-/// The last words of names.
+/// The last words of the names of harmless variables.
 const HARMLESS: &str = "ADAPTER ADDRESS BACKEND BUCKET CHANNEL CLIENT CONCURRENCY CONNECTION CURRENCY DATABASE DB DEBUG DIR \
     DISK DOMAIN DRIVER EMAIL ENDPOINT ENGINE ENV ENVIRONMENT FILE FILENAME FORMAT FROM GID HOST HOSTNAME HOSTS INTERVAL \
     LABEL LANG LANGUAGE LENGTH LEVEL LIMIT LOCALE MODE MODULE NAME ORIGIN ORIGINS PATH PGDATA PGID POLICY PORT PREFIX \
@@ -24,17 +24,17 @@ const HARMLESS: &str = "ADAPTER ADDRESS BACKEND BUCKET CHANNEL CLIENT CONCURRENC
 /// The variables that a build writes into the scripts of a page.
 pub(crate) const FOR_BROWSERS: &str = "^(NEXT_PUBLIC|VITE|REACT_APP|VUE_APP)_";
 const SWITCHES: [&str; 9] = ["", "0", "1", "true", "false", "yes", "no", "on", "off"];
-/// Leaves room for a number.
+/// The length of a secret's name, which leaves room for a number.
 const LONGEST_NAME: usize = 56;
 
 /// The new secrets of one stack.
 #[derive(Clone, Default)]
 pub(crate) struct StackSecrets {
     pub(crate) stack: String,
-    /// Those of the repository, which are never replaced.
+    /// The secrets of the repository, which are never replaced.
     pub(crate) existing: BTreeSet<String>,
     pub(crate) values: BTreeMap<String, SecretText>,
-    /// For `x-secrets`.
+    /// The names that `x-secrets` must list.
     pub(crate) generated: Vec<String>,
 }
 
@@ -48,17 +48,8 @@ impl StackSecrets {
         }
     }
 
-    /// Secrets are shared by the cluster, so the name begins with the stack's.
     pub(crate) fn name_for(&self, variable: &str) -> String {
-        let lead = if self.stack.starts_with(char::is_numeric) {
-            "_"
-        } else {
-            ""
-        };
-        let name = format!("{lead}{}_{variable}", self.stack).to_ascii_lowercase();
-        let mut name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        name.truncate(LONGEST_NAME);
-        name
+        secret_name(&self.stack, variable)
     }
 
     /// Returns the name of a secret that will be generated. Its end gives the length.
@@ -95,7 +86,7 @@ impl StackSecrets {
         format!("${{{}}}{end}", self.store(variable, value))
     }
 
-    /// For a value that the owner has written openly: a reference, if it is a literal password.
+    /// Returns a reference for a value that the owner has written openly, if it is a literal password.
     pub(crate) fn if_password(&mut self, name: &str, value: &str) -> Option<String> {
         let is_literal = variables_in(value).next().is_none();
         let value = value.replace("$$", "$");
@@ -135,6 +126,24 @@ impl StackSecrets {
         }
         Ok(())
     }
+}
+
+/// Secrets are shared by the cluster, so the name begins with the stack's.
+pub(crate) fn secret_name(stack: &str, variable: &str) -> String {
+    let lead = if stack.starts_with(char::is_numeric) {
+        "_"
+    } else {
+        ""
+    };
+    let name = format!("{lead}{stack}_{variable}").to_ascii_lowercase();
+    let mut name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    name.truncate(LONGEST_NAME);
+    name
+}
+
+/// The secret that a value in Compose's syntax consists of.
+pub(crate) fn sole_secret(value: &str) -> Option<String> {
+    find(r"\A\$\{(\w+)\}\z", value)
 }
 
 /// Whether sealing would leave the whole file as it is.

@@ -1,89 +1,93 @@
 //! Changes how a site reaches its application: hosts, HTTPS, port and health path.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use anyhow::{Context as _, Result, bail, ensure};
-use serde_json::Value;
+use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::compose_syntax::is_password;
-use windlass_model::model::{Defined, Model, Site};
+use windlass_model::model::stack::Stack;
+use windlass_model::model::{Defined, DefinedExt as _, Site};
 use windlass_report::report::message::Text;
 
+use super::draft::{Difference, StackDraft};
 use super::renaming::{HostChange, PortChange, secured};
-use crate::app::compose::file::{ComposeFile, list, prefer};
-use super::draft::StackDraft;
-use crate::setup::{placement, yaml_edit};
-use crate::setup::placement::entries;
-use crate::app::compose::ports;
 use super::{site, stack_values};
-use crate::checkout::Checkout;
-use crate::setup::change::RepoChange;
-use crate::setup::yaml_edit::scalar;
+use crate::app::compose::file::list;
+use crate::app::compose::ports::{self, WrittenPort};
+use crate::app::description::{AppSite, HealthCheck};
+use crate::setup::yaml_edit::{self, scalar};
 
-pub(crate) fn apply(
-    session: &Checkout,
+/// `file` defines the site.
+pub(super) fn derive(
     draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    model: &Model,
-    compose: &mut ComposeFile,
+    difference: &Difference<'_>,
+    file: &str,
 ) -> Result<()> {
-    let (args, stack) = (draft.args, placement::stack(model, &draft.name));
-    if args.hosts.is_empty() && args.port.is_none() && args.health.is_none() && !args.password {
-        return Ok(());
-    }
-    let mut sites = Vec::from_iter(model.sites.values());
-    sites.retain(|it| site::leads_to(change, &it.file, &draft.name));
-    let main = main_site(draft, stack, sites.clone())?;
+    let (old, new, before) = (
+        &difference.old.site,
+        &difference.new.site,
+        draft.before.clone(),
+    );
+    let mut sites = Vec::from_iter(before.sites.values());
+    sites.retain(|site| site.further().stack.as_deref() == Some(draft.name()));
+    let main = sites.iter().find(|site| *site.file == *file);
+    let (main, stack) = main
+        .zip(difference.existing)
+        .context("the site has no stack")?;
     let mut followed = BTreeSet::new();
-    if let Some(path) = &args.health {
-        change.edit(&main.file, |text| with_health(text, path))?;
+    if let Some(health) = new.health.as_ref().filter(|_| old.health != new.health) {
+        draft
+            .change
+            .edit(file, |text| with_health(text, old, health))?;
     }
-    if let Some(port) = args.port
-        && let Some(moved) = set_port(change, compose, (stack, main), port)?
-    {
-        followed = stack_values::rewrite(change, &draft.name, compose, |it| moved.applied(it))?;
+    if old.port != new.port && set_port(draft, main, old, new.port)? {
+        let moved = PortChange {
+            stack,
+            service: &old.service,
+            old: old.port,
+            new: new.port,
+        };
+        followed = stack_values::rewrite(draft, |value| Some(moved.applied(value)))?;
         let words = "The site now leads to port {} of {}, on which the application must listen.";
-        let names = [port.to_string(), moved.service.to_owned()];
-        draft.notes.push(Text::fill(words, names));
+        draft
+            .notes
+            .push(Text::fill(words, [&new.port.to_string(), &old.service]));
     }
-    let with_tls = require_tls(draft, change, model, &sites)?;
-    let moved = set_hosts(draft, change, main, &sites)?;
+    let with_tls = match old.has_password == new.has_password {
+        true => Vec::new(),
+        false => require_tls(draft, &sites)?,
+    };
+    let mut moved =
+        (old.hosts != new.hosts).then(|| HostChange::new(old.hosts.clone(), new.hosts.clone()));
+    if let Some(moved) = &mut moved {
+        set_hosts(draft, moved, &sites, file)?;
+        site::replace_greeting(draft, &new.hosts)?;
+    }
     if moved.is_some() || !with_tls.is_empty() {
         let rule = |name: &str, text: &str| {
             let text = secured(text, &with_tls);
             let renamed = moved.as_ref().map(|moved| moved.applied(name, &text));
             renamed.unwrap_or(text)
         };
-        followed.extend(follow_hosts(
-            session,
-            draft,
-            change,
-            (stack, compose),
-            &rule,
-        )?);
+        followed.extend(follow_hosts(draft, stack, &rule)?);
     }
     if !followed.is_empty() {
-        let names = Text::list(followed, 20);
-        draft
-            .notes
-            .push(Text::from("Changed to match: ").join(names).ended());
+        let note = Text::from("Changed to match: ").join(Text::list(followed, 20));
+        draft.notes.push(note.ended());
     }
     Ok(())
 }
 
 /// A password must travel encrypted. Returns the hosts that get HTTPS for it.
-fn require_tls(
-    draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    model: &Model,
-    sites: &[&Defined<Site>],
-) -> Result<Vec<String>> {
+fn require_tls(draft: &mut StackDraft<'_>, sites: &[&Defined<Site>]) -> Result<Vec<String>> {
     let mut hosts = Vec::new();
-    for site in sites {
-        if !draft.args.password || !site.is_whole() || site.tls.is_some() {
-            continue;
-        }
-        ensure!(model.cluster.acme.is_some(), "{}", site::PASSWORD_NEEDS_TLS);
-        change.edit(&site.file, |text| yaml_edit::set(text, &["tls"], "true"))?;
+    for site in sites.iter().filter(|it| it.is_whole() && it.tls.is_none()) {
+        ensure!(
+            draft.before.cluster.acme.is_some(),
+            site::PASSWORD_NEEDS_TLS
+        );
+        draft
+            .change
+            .edit(&site.file, |text| yaml_edit::set(text, &["tls"], "true"))?;
         hosts.extend(site.hosts.iter().map(|host| host.as_str().to_owned()));
         let words = "{} now has HTTPS, which the password needs.";
         draft.notes.push(Text::fill(words, [&*site.file]));
@@ -91,155 +95,95 @@ fn require_tls(
     Ok(hosts)
 }
 
-/// The service that publishes a site's port, and the container's port.
-fn target<'s>(stack: &'s Value, site: &Site) -> Option<(&'s str, u16)> {
-    let published = site.port?.get();
-    entries(&stack["services"]).find_map(|(name, service)| {
-        let mut ports = service["ports"].as_array()?.iter();
-        let port = ports.find(|it| it["published"] == published && it["protocol"] == "tcp")?;
-        Some((name, u16::try_from(port["target"].as_u64()?).ok()?))
-    })
-}
-
-fn main_site<'m>(
-    draft: &StackDraft<'_>,
-    stack: &Value,
-    mut sites: Vec<&'m Defined<Site>>,
-) -> Result<&'m Defined<Site>> {
-    let (name, service) = (&draft.name, draft.args.service.as_deref());
-    let is_named = |site: &Site| target(stack, site).is_none_or(|(own, _)| Some(own) == service);
-    if let Some(service) = service
-        && (draft.args.port.is_some() || draft.args.health.is_some())
-    {
-        ensure!(
-            sites.iter().any(|site| is_named(site)),
-            "--port and --health are for a site, and none leads to {service}: omit --service, or name the service that answers visitors"
-        );
+/// The statuses of a guessed path end with it. Those that the owner has listed stay, and include 200.
+fn with_health(text: &str, old: &AppSite, new: &HealthCheck) -> Result<String> {
+    let text = yaml_edit::set(text, &["health", "path"], &scalar(&new.path))?;
+    if old.health.as_ref().is_some_and(|it| it.is_lenient) {
+        return yaml_edit::remove_key(&text, &["health"], "status");
     }
-    prefer(&mut sites, |site| {
-        target(stack, site).is_some_and(|(own, _)| Some(own) == service)
-    });
-    prefer(&mut sites, |site| {
-        *site.file == format!("sites/{name}.yaml")
-    });
-    prefer(&mut sites, |site| site.is_whole());
-    match sites[..] {
-        [site] => Ok(site),
-        [] => bail!("no site has `on: {{ stack: {name} }}`: see `windlass help sites`"),
-        _ => bail!("several sites lead to {name}: give --service, or edit the site's file"),
-    }
-}
-
-/// The statuses that the site accepts stay, and include 200.
-fn with_health(text: &str, path: &str) -> Result<String> {
-    let text = yaml_edit::set(text, &["health", "path"], &scalar(path))?;
     match yaml_edit::get(&text, &["health", "status"]) {
         Some(_) => yaml_edit::append(&text, &["health", "status"], "200"),
         None => Ok(text),
     }
 }
 
-/// Returns the change, unless the container keeps all its ports.
-fn set_port<'s>(
-    change: &mut RepoChange,
-    compose: &mut ComposeFile,
-    (stack, site): (&'s Value, &Defined<Site>),
+/// Returns whether the new port replaces one of the container's.
+fn set_port(
+    draft: &mut StackDraft<'_>,
+    site: &Defined<Site>,
+    old: &AppSite,
     new: u16,
-) -> Result<Option<PortChange<'s>>> {
+) -> Result<bool> {
     let published = site.port.context("the site has no port")?.get();
-    let mut lead_to = |port: u16| {
-        change.edit(&site.file, |text| {
-            yaml_edit::set(text, &["port"], &port.to_string())
-        })
-    };
-    // A service in the node's network publishes nothing.
-    let Some((service, old)) = target(stack, site) else {
-        return lead_to(new).map(|()| None);
-    };
-    if old == new {
-        return Ok(None);
-    }
-    let mut written = ports::entries(compose);
-    written.retain(|entry| entry.service == service && entry.is_tcp);
+    let mut written = ports::entries(&draft.compose);
+    written.retain(|entry| entry.service == old.service && entry.is_tcp);
     let other = written.iter().find(|entry| entry.target == new);
-    if let Some(port) = other.and_then(ports::WrittenPort::host) {
-        return lead_to(port).map(|()| None);
+    // A service in the node's network publishes nothing.
+    let direct = old.service.is_empty().then_some(new);
+    if let Some(port) = direct.or_else(|| other.and_then(WrittenPort::host)) {
+        let edit = |text: &str| yaml_edit::set(text, &["port"], &port.to_string());
+        return draft.change.edit(&site.file, edit).map(|()| false);
     }
     let entry = written.iter().find(|it| it.host() == Some(published));
     let entry = entry.with_context(|| {
-        let file = &compose.path;
+        let file = &draft.file;
         format!("{file} publishes port {published} as part of a range, or through another file: change it there")
     })?;
-    compose.replace(vec![entry.retargeted(published, new)])?;
-    Ok(Some(PortChange {
-        stack,
-        service,
-        old,
-        new,
-    }))
+    draft
+        .compose
+        .replace(vec![entry.retargeted(published, new)])?;
+    Ok(true)
 }
 
 /// Wildcards, which no option can give, and the hosts of the stack's other sites follow the main host.
 fn set_hosts(
     draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    main: &Defined<Site>,
+    moved: &mut HostChange,
     sites: &[&Defined<Site>],
-) -> Result<Option<HostChange>> {
-    let new = Vec::from_iter(draft.args.hosts.iter().map(|it| it.as_str().to_owned()));
-    let exact = main.hosts.iter().filter(|host| !host.is_wildcard());
-    let old = Vec::from_iter(exact.map(|host| host.as_str().to_owned()));
-    if new.is_empty() || new == old {
-        return Ok(None);
-    }
-    let mut moved = HostChange::new(old, new);
-    let mut lists = BTreeMap::new();
+    main: &str,
+) -> Result<()> {
     for site in sites {
         let written = Vec::from_iter(site.hosts.iter().map(|it| it.as_str().to_owned()));
-        let hosts = moved.of_site(&written, site.file == main.file);
+        let hosts = moved.of_site(&written, *site.file == *main);
         if hosts != written {
-            lists.insert(&*site.file, list(hosts.iter().map(|host| scalar(host))));
+            let hosts = list(hosts.iter().map(|host| scalar(host)));
+            draft
+                .change
+                .edit(&site.file, |text| yaml_edit::set(text, &["hosts"], &hosts))?;
         }
     }
-    for (file, hosts) in lists {
-        change.edit(file, |text| yaml_edit::set(text, &["hosts"], &hosts))?;
-    }
-    for host in &draft.args.hosts {
-        let note = site::replace_greeting(change, &scalar(host.as_str()))?;
-        draft.notes.extend(note);
-    }
-    Ok(Some(moved))
+    Ok(())
 }
 
 /// An encrypted value that changes becomes a new secret, because other stacks may use the old one.
 fn follow_hosts(
-    session: &Checkout,
     draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    (stack, compose): (&Value, &mut ComposeFile),
+    stack: &Stack,
     rule: &dyn Fn(&str, &str) -> String,
 ) -> Result<BTreeSet<String>> {
-    let (before, mut unread) = (change.clone(), BTreeSet::new());
-    let followed = stack_values::rewrite(change, &draft.name, compose, |value| {
+    let (session, before) = (draft.session, draft.change.clone());
+    let (mut secrets, mut unread) = (draft.secrets.clone(), BTreeSet::new());
+    let followed = stack_values::rewrite(draft, |value| {
         let (name, text) = (value.name, value.text);
         if is_password(name, "text") {
-            return text.to_owned();
+            return None;
         }
         let Some(old) = stack_values::revealed(session, &before, stack, text) else {
             unread.insert(name.to_owned());
-            return text.to_owned();
+            return None;
         };
         match rule(name, &old) {
-            new if old == text => new,
-            new if new == old => text.to_owned(),
-            new => draft.secrets.reference(name, &new.replace("$$", "$")),
+            new if old == text => Some(new),
+            new if new == old => None,
+            new => Some(secrets.reference(name, &new.replace("$$", "$"))),
         }
     })?;
+    draft.secrets = secrets;
     for name in &unread {
         let words = "{} is encrypted, and your keys cannot open it. If it names the former address, run `windlass app env {} --secret {}`.";
         draft
             .warnings
-            .push(Text::fill(words, [name, &draft.name, name]));
+            .push(Text::fill(words, [name, &stack.name, name]));
     }
     Ok(followed)
 }

@@ -1,35 +1,35 @@
 //! Gives a stack the database of its `x-database`, and the components and roles that both need.
 
 use anyhow::Result;
-use windlass_model::model::Model;
+use windlass_report::report::message::Text;
 
-use crate::app::compose::file::ComposeFile;
-use super::draft::StackDraft;
+use super::draft::{Difference, StackDraft};
+use crate::BuiltInFiles;
+use crate::app::description::AppDescription;
 use crate::app::names::label;
 use crate::app::options::AppDatabase;
 use crate::setup::{placement, yaml_edit};
-use crate::BuiltInFiles;
-use crate::checkout::Checkout;
-use crate::setup::change::RepoChange;
 
-pub(crate) fn provide(
-    (session, files): (&Checkout, &BuiltInFiles),
+pub(super) fn provide(
     draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    before: &Model,
-    compose: &ComposeFile,
+    files: &BuiltInFiles,
+    difference: &Difference<'_>,
 ) -> Result<()> {
-    let server = write_database(draft, change, compose)?;
-    let added = placement::add_components(session, files, change, components(server))?;
+    if !difference.is_addition() && !difference.adds_database() {
+        return Ok(());
+    }
+    let server = define(draft, difference.new)?;
+    let (change, node) = (&mut draft.change, difference.new.node.as_ref());
+    let added = placement::add_components(draft.session, files, change, components(server))?;
     draft.notes.extend(added);
     for role in [Some("swarm"), server].into_iter().flatten() {
-        let given = placement::give_role(change, before, role, draft.args.node.as_ref())?;
+        let given = placement::give_role(change, &draft.before, role, node)?;
         draft.notes.extend(given);
     }
     Ok(())
 }
 
-/// For a stack whose database is on the nodes with the role `server`.
+/// The components of a stack whose database is on the nodes with the role `server`.
 pub(crate) fn components(server: Option<&str>) -> Vec<String> {
     let names: &[&str] = match server {
         None => &["stacks"],
@@ -39,39 +39,35 @@ pub(crate) fn components(server: Option<&str>) -> Vec<String> {
     names.iter().map(|&name| name.to_owned()).collect()
 }
 
-/// Returns the role of the server that has the stack's `x-database`.
-fn write_database(
-    draft: &StackDraft<'_>,
-    change: &mut RepoChange,
-    compose: &ComposeFile,
-) -> Result<Option<&'static str>> {
-    let name = compose.field(&compose.tree, "x-database");
+/// Returns the role of the server that has the stack's `x-database`, which the owner's file may name too.
+fn define(draft: &mut StackDraft<'_>, app: &AppDescription) -> Result<Option<&'static str>> {
+    let name = draft.compose.field(&draft.compose.tree, "x-database");
     let Some(name) = name.as_deref().and_then(label) else {
         return Ok(None);
     };
     let file = format!("databases/{name}.yaml");
-    let secret = match draft.args.database {
+    let secret = match &app.database {
+        Some(database) if draft.change.has(&file) => {
+            let words = "The stack uses the existing database {}.";
+            draft.notes.push(Text::fill(words, [&database.login]));
+            draft.secrets.name_for("db")
+        }
         Some(_) => draft.secrets.name_for("db"),
         None => format!("{name}_db").replace('-', "_"),
     };
-    let further = draft.proposal.further_databases.iter();
-    for file in further
-        .map(|purpose| format!("databases/{name}-{purpose}.yaml"))
-        .chain([file.clone()])
-    {
-        if change.has(&file) {
-            continue;
+    let engine = match app.database_kind() {
+        Some(AppDatabase::PostgresCluster) => "engine: postgresql\n",
+        _ => "",
+    };
+    let text = format!("{engine}password: {secret}   # the name of a secret\n");
+    let further = app.database.iter().flat_map(|database| &database.further);
+    let further = further.map(|purpose| format!("databases/{name}-{purpose}.yaml"));
+    for file in further.chain([file.clone()]) {
+        if !draft.change.has(&file) {
+            draft.change.put(&file, &text);
         }
-        let engine = match draft.args.database {
-            Some(AppDatabase::PostgresCluster) => "engine: postgresql\n",
-            _ => "",
-        };
-        change.put(
-            &file,
-            format!("{engine}password: {secret}   # the name of a secret\n"),
-        );
     }
-    let engine = yaml_edit::get(&change.text(&file)?, &["engine"]);
+    let engine = yaml_edit::get(&draft.change.text(&file)?, &["engine"]);
     let is_postgresql = engine.is_some_and(|engine| engine == "postgresql");
     Ok(Some(if is_postgresql {
         "postgresql"

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
 use windlass_model::model::compose_syntax::with_hosts;
+use windlass_model::model::stack::Stack;
 
 use super::stack_values::{COMMANDS, StackValue, is_loopback};
 use crate::app::words::{find, has_word, is_match};
@@ -11,7 +11,7 @@ use crate::app::words::{find, has_word, is_match};
 /// What precedes the port on which a container listens or checks itself.
 const BEFORE_OWN_PORT: &str = r"((localhost|127\.0\.0\.1|0\.0\.0\.0)[: /]|(\[::1?\]|[*+ =]|\A):|(-port|\s-p|\bPORT)[ =]|\{PORT:?-)\z";
 
-pub(crate) struct HostChange {
+pub(super) struct HostChange {
     /// The hosts of the main site, the main one first.
     old: Vec<String>,
     new: Vec<String>,
@@ -19,7 +19,7 @@ pub(crate) struct HostChange {
 }
 
 impl HostChange {
-    pub(crate) fn new(old: Vec<String>, new: Vec<String>) -> Self {
+    pub(super) fn new(old: Vec<String>, new: Vec<String>) -> Self {
         let is_replaced = |host: &&String| !new.contains(host) || old.first() == Some(*host);
         let replaced = old.iter().filter(is_replaced);
         let renamed = replaced.filter_map(|host| Some((host.clone(), new.first()?.clone())));
@@ -28,7 +28,7 @@ impl HostChange {
     }
 
     /// The hosts of one of the stack's sites. Those below the main host move with it.
-    pub(crate) fn of_site(&mut self, hosts: &[String], is_main: bool) -> Vec<String> {
+    pub(super) fn of_site(&mut self, hosts: &[String], is_main: bool) -> Vec<String> {
         let has_all = is_main || self.old.iter().all(|host| hosts.contains(host));
         let mut result = Vec::from_iter(self.new.iter().filter(|_| has_all).cloned());
         for host in hosts.iter().filter(|it| !has_all || !self.old.contains(it)) {
@@ -48,7 +48,7 @@ impl HostChange {
     }
 
     /// A list of allowed hosts or origins gets all new hosts, and other values the main one.
-    pub(crate) fn applied(&self, name: &str, text: &str) -> String {
+    pub(super) fn applied(&self, name: &str, text: &str) -> String {
         let last = name.rsplit('_').next().unwrap_or(name);
         if !has_word("DOMAINS HOSTNAMES HOSTS ORIGINS", last) {
             return with_hosts(name, text, &self.renamed);
@@ -84,7 +84,7 @@ impl HostChange {
 }
 
 /// The text with encrypted schemes in the URLs of these hosts. A URL with a port is not the site's.
-pub(crate) fn secured(text: &str, hosts: &[String]) -> String {
+pub(super) fn secured(text: &str, hosts: &[String]) -> String {
     let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"-_.:".contains(c);
     let mut result = String::new();
     for piece in text.split_inclusive(is_separator) {
@@ -98,16 +98,15 @@ pub(crate) fn secured(text: &str, hosts: &[String]) -> String {
     result
 }
 
-pub(crate) struct PortChange<'a> {
-    /// The normal form.
-    pub(crate) stack: &'a Value,
-    pub(crate) service: &'a str,
-    pub(crate) old: u16,
-    pub(crate) new: u16,
+pub(super) struct PortChange<'a> {
+    pub(super) stack: &'a Stack,
+    pub(super) service: &'a str,
+    pub(super) old: u16,
+    pub(super) new: u16,
 }
 
 impl PortChange<'_> {
-    pub(crate) fn applied(&self, value: &StackValue<'_>) -> String {
+    pub(super) fn applied(&self, value: &StackValue<'_>) -> String {
         let (old, new) = (self.old.to_string(), self.new.to_string());
         let is_own = value.service == self.service;
         if value.text == old {
@@ -138,8 +137,9 @@ impl PortChange<'_> {
     /// `API_PORT` belongs to the server in `API_HOST`, and without that to its own service.
     fn names_service(&self, value: &StackValue<'_>) -> bool {
         let is_own = value.service == self.service;
-        let variables = &self.stack["services"][value.service]["environment"];
-        match variables[value.name.replace("PORT", "HOST")].as_str() {
+        let service = self.stack.services.get(value.service);
+        let host = service.and_then(|it| it.environment.get(&value.name.replace("PORT", "HOST")));
+        match host.map(|host| host.as_str()) {
             Some(host) if value.name != "PORT" => {
                 host == self.service || is_own && is_loopback(host)
             }

@@ -2,50 +2,48 @@
 //! in env files, or in secrets.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use anyhow::Result;
-use serde_json::Value;
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
+use windlass_model::model::stack::Stack;
+use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_model::yaml::Written;
 
-use crate::app::compose::file::{ComposeFile, EnvironmentEntry, flow, items, leaves, literal, short_or};
+use super::draft::StackDraft;
 use crate::app::compose::env_file::EnvFile;
-use crate::app::names::normalized;
-use crate::app::words::find;
+use crate::app::compose::file::{ComposeFile, EnvironmentEntry, flow, leaves, literal};
+use crate::app::words::{find, is_match};
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 
 pub(crate) const COMMANDS: [&str; 3] = ["command", "entrypoint", "healthcheck"];
 
 pub(crate) struct StackValue<'a> {
-    /// Empty for a variable of `.env` that no service names.
+    /// The service is empty for a variable of `.env` that none names.
     pub(crate) service: &'a str,
-    /// That of the variable, build argument or label, or one of `COMMANDS`.
+    /// The name of the variable, build argument or label, or one of `COMMANDS`.
     pub(crate) name: &'a str,
-    /// In Compose's syntax.
+    /// The value, in Compose's syntax.
     pub(crate) text: &'a str,
 }
 
-/// Gives each value the text that `rule` returns for it. Returns the names of those that changed.
+/// Gives each value the text that `rule` returns for it, if any. Returns the names of those that changed.
 pub(crate) fn rewrite(
-    change: &mut RepoChange,
-    stack: &str,
-    compose: &mut ComposeFile,
-    mut rule: impl FnMut(&StackValue<'_>) -> String,
+    draft: &mut StackDraft<'_>,
+    mut rule: impl FnMut(&StackValue<'_>) -> Option<String>,
 ) -> Result<BTreeSet<String>> {
+    let (change, compose) = (&mut draft.change, &mut draft.compose);
     let mut changed = BTreeSet::new();
     let mut apply = |service: &str, name: &str, text: &str| {
-        let new = rule(&StackValue {
+        let value = StackValue {
             service,
             name,
             text,
-        });
-        (new != text).then(|| {
-            changed.insert(name.to_owned());
-            new
-        })
+        };
+        let new = rule(&value).filter(|new| new != text)?;
+        changed.insert(name.to_owned());
+        Some(new)
     };
     let (services, mut edits) = (compose.services(), Vec::new());
     for (service, keys) in &services {
@@ -67,7 +65,7 @@ pub(crate) fn rewrite(
     }
     let listed = services.iter().flat_map(|it| env_files(compose, &it.1));
     for within in BTreeSet::from_iter(listed.chain([".env".to_owned()])) {
-        let path = format!("stacks/{stack}/{within}");
+        let path = format!("stacks/{}/{within}", draft.secrets.stack);
         let mut file = EnvFile::parse(&path, &change.text(&path).unwrap_or_default())?;
         let before = file.text();
         for entry in &mut file.entries {
@@ -91,26 +89,22 @@ pub(crate) fn rewrite(
     Ok(changed)
 }
 
-/// Without the raw ones, which have another syntax.
+/// The env files that are not raw, and so have Compose's syntax.
 fn env_files(compose: &ComposeFile, service: &Written) -> Vec<String> {
-    let listed = items(service, "env_file").iter();
-    listed
-        .filter(|item| item.get("format").is_none())
-        .filter_map(|item| compose.value(short_or(item, "path")?))
-        .map(|path| normalized(Path::new(&path)).display().to_string())
-        .collect()
+    let files = compose.env_files(service).into_iter();
+    files.filter(|it| !it.is_raw).map(|it| it.path).collect()
 }
 
 /// A value in Compose's syntax, decrypted if it is one secret. `None` if the owner's keys cannot
-/// open that. `stack` is the normal form.
+/// open that.
 pub(crate) fn revealed(
     session: &Checkout,
     change: &RepoChange,
-    stack: &Value,
+    stack: &Stack,
     text: &str,
 ) -> Option<String> {
     let name = find(r"\A\$\{([^}]+)\}\z", text).unwrap_or_default();
-    if let Some(hidden) = stack["private"][&name].as_str() {
+    if let Some(hidden) = stack.private.get(&name) {
         return Some(literal(hidden));
     }
     match change.snapshot().file(&path_of(&name)) {
@@ -132,4 +126,16 @@ pub(crate) fn host_of(address: &str) -> Option<String> {
 
 pub(crate) fn is_loopback(host: &str) -> bool {
     ["localhost", "127.0.0.1", "0.0.0.0", "[::1]"].contains(&host)
+}
+
+/// Whether an address names the container itself, or a service that none of the stack's networks has.
+pub(crate) fn leads_nowhere(model: &Model, stack: &Stack, address: &str) -> bool {
+    let Some(host) = host_of(address).filter(|_| !is_match(r"\A(sqlite|file)", address)) else {
+        return false;
+    };
+    let own = stack.services.values().flat_map(|it| &it.networks);
+    let own = BTreeSet::from_iter(own.map(|network| &network.name));
+    let mut networks = model.services().flat_map(|it| &it.networks);
+    let is_known = networks.any(|it| own.contains(&it.name) && it.aliases.contains(&host));
+    is_loopback(&host) || !host.contains('.') && !is_known
 }

@@ -4,76 +4,70 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use windlass_model::model::compose_syntax::variables_in;
 use windlass_model::yaml::Written;
 use windlass_report::report::message::Text;
 
-use crate::app::compose::file::{ComposeFile, EnvironmentEntry, context, flow, is_built, items, leaves, list, literal, short_or};
-use crate::app::derive::draft::StackDraft;
+use super::state::StackImport;
 use crate::app::compose::env_file::EnvFile;
+use crate::app::compose::file::{ComposeFile, EnvironmentEntry, context, is_built, literal, map};
+use crate::app::compose::variables::structural;
+use crate::app::names::{file_name, folder_of, normalized};
+use crate::app::proposal::{AppProject, ProjectEnv};
 use crate::app::source::folder::read_text;
 use crate::app::source::git_context::GitContext;
-use crate::app::names::{file_name, folder_of, normalized};
+use crate::app::source::given::AppSource;
 use crate::app::source::paths;
 use crate::app::source::paths::{PathUse, UsedPath};
-use crate::app::proposal::{AppProject, ProjectEnv};
-use crate::setup::yaml_edit;
+use crate::setup::yaml_edit::{self, scalar};
 
-/// For the variables of the command line that the Compose file does not know.
+/// The env file for the variables of the command line that the Compose file does not know.
 const SETTINGS_FILE: &str = "windlass.env";
-const TAKE_SECRETS: [&str; 6] = [
-    "command",
-    "content",
-    "entrypoint",
-    "environment",
-    "labels",
-    "test",
-];
 
-pub(crate) fn compose(
-    draft: &mut StackDraft<'_>,
+pub(super) fn import(
+    import: &mut StackImport<'_>,
+    source: &AppSource,
     file: &Path,
     project: AppProject,
 ) -> Result<ComposeFile> {
     let dir = folder_of(file);
-    let AppProject {
-        mut compose,
-        mut env_files,
-        ..
-    } = project;
+    import.refuse_unmarked_env_file(dir)?;
+    for path in paths::used(&project.compose, dir) {
+        source.refuse_outside(&path.from)?;
+    }
+    let (mut compose, mut env_files) = (project.compose, project.env_files);
     let is_variable = env_files
         .get(Path::new(".env"))
         .map(|env| paths::variables(&compose, &env.file))
         .unwrap_or_default();
-    let application = draft.application(&compose)?;
+    let application = import.application(&compose)?;
     for (path, env) in &mut env_files {
-        seal_env_file(draft, &compose, dir, path, env, &is_variable)?;
+        seal_env_file(import, &compose, dir, path, env, &is_variable)?;
     }
 
     let used = paths::used(&compose, dir);
-    paths::exclude_private(file, &used, &mut draft.copy);
-    draft.copy.exclude(&dir.join(".env"));
+    paths::exclude_private(file, &used, &mut import.copy);
+    import.copy.exclude(&dir.join(".env"));
     for path in &used {
-        path.copy(&compose, &used, &mut draft.copy)?;
+        path.copy(&compose, &used, &mut import.copy)?;
         let within = normalized(path.from.strip_prefix(dir).unwrap_or(&path.from));
         if let (PathUse::EnvFile { .. }, Some(env)) = (&path.usage, env_files.get(&within)) {
-            draft
+            import
                 .copy
                 .files
                 .insert(path.to.clone(), env.file.text().into());
         }
     }
-    let (mut changes, further) = settings(draft, &application, &is_variable);
-    changes.extend(shared_secrets(draft, &compose));
-    changes.extend(moved(&used));
+    let (mut changes, further) = settings(import, &application, &is_variable);
+    changes.extend(shared_secrets(import, &compose));
+    changes.extend(paths::moved(&used));
     changes.extend(pinned_contexts(&compose)?);
     compose.replace(changes)?;
-    seal_environment(draft, &mut compose)?;
+    seal_environment(import, &mut compose)?;
     for path in &used {
-        adapt(draft, &mut compose, path)?;
+        adapt(import, &mut compose, path)?;
     }
     if !further.entries.is_empty() {
-        draft
+        import
             .copy
             .files
             .insert(SETTINGS_FILE.to_owned(), further.text().into());
@@ -81,15 +75,16 @@ pub(crate) fn compose(
             compose.append(name, "env_file", SETTINGS_FILE)?;
         }
     }
-    compose.set_contexts(&draft.copy.pinned(&compose))?;
-    draft.notes.dedup();
-    note_overrides(draft, file);
+    compose.set_contexts(&import.copy.pinned(&compose))?;
+    import.notes.dedup();
+    note_overrides(import, file);
+    add_arguments(import, &mut compose)?;
     Ok(compose)
 }
 
 /// Writes the options' values into an env file at `path` below `dir`, and encrypts its secrets.
 fn seal_env_file(
-    draft: &mut StackDraft<'_>,
+    import: &mut StackImport<'_>,
     compose: &ComposeFile,
     dir: &Path,
     path: &Path,
@@ -97,9 +92,9 @@ fn seal_env_file(
     is_variable: &BTreeSet<String>,
 ) -> Result<()> {
     let is_dotenv = path == Path::new(".env");
-    for (name, value) in &draft.settings {
+    for (name, value) in &import.variables {
         let is_replaced =
-            |old: &(String, String)| old.0 == *name && draft.proposal.replaced.contains(old);
+            |old: &(String, String)| old.0 == *name && import.proposal.replaced.contains(old);
         if is_dotenv && is_variable.contains(name)
             || env.file.assignments().any(is_replaced)
             || env.file.assignments().any(|(other, _)| other == name)
@@ -113,20 +108,20 @@ fn seal_env_file(
     } else {
         BTreeSet::new()
     };
-    readable.extend(draft.settings.keys().cloned());
+    readable.extend(import.variables.keys().cloned());
     readable.extend(
         env.file
             .assignments()
             .filter(|_| env.is_sample)
             .map(|(name, _)| name.clone()),
     );
-    draft.secrets.seal(
+    import.secrets.seal(
         &dir.join(path).display().to_string(),
         &mut env.file,
         &readable,
     )?;
     if is_dotenv && (!env.file.entries.is_empty() || dir.join(path).is_file()) {
-        draft
+        import
             .copy
             .files
             .insert(".env".to_owned(), env.file.text().into());
@@ -134,42 +129,41 @@ fn seal_env_file(
     Ok(())
 }
 
-fn note_overrides(draft: &mut StackDraft<'_>, file: &Path) {
+fn add_arguments(import: &mut StackImport<'_>, compose: &mut ComposeFile) -> Result<()> {
+    let added = import.build_arguments(&compose.text)?;
+    if added.is_empty() {
+        return Ok(());
+    }
+    for (name, service) in import.application(compose)? {
+        let old = service.get("build").into_iter();
+        let old = old.flat_map(|build| EnvironmentEntry::under(build, "args"));
+        let others = old.filter(|entry| !added.contains_key(entry.name));
+        let others = others.map(|it| (it.name, it.value.map_or_else(|| "null".to_owned(), scalar)));
+        let new = added
+            .iter()
+            .map(|(name, value)| (name.as_str(), scalar(value)));
+        compose.set_in_build(&name, "args", map(others.chain(new)))?;
+    }
+    Ok(())
+}
+
+fn note_overrides(import: &mut StackImport<'_>, file: &Path) {
     for ending in ["override.yaml", "override.yml"] {
         let other = file.with_extension(ending);
         let note = Text::fill("{} was not read.", [file_name(&other)]);
-        draft.notes.extend(other.exists().then_some(note));
+        import.notes.extend(other.exists().then_some(note));
     }
-}
-
-/// The variables that end up where the loader takes no secret.
-fn structural(compose: &ComposeFile, dotenv: &EnvFile) -> BTreeSet<String> {
-    let sections = compose
-        .tree
-        .entries()
-        .iter()
-        .filter(|(key, node)| !key.starts_with("x-") || node.text().is_some());
-    let nodes = sections.flat_map(|(_, node)| leaves(node, &TAKE_SECRETS));
-    let used = nodes.filter_map(|node| node.text()).flat_map(variables_in);
-    let mut names: BTreeSet<String> = used.map(str::to_owned).collect();
-    names.extend(paths::bare_arguments(compose));
-    for (name, value) in dotenv.assignments().rev() {
-        if names.contains(name) {
-            names.extend(variables_in(value).map(str::to_owned));
-        }
-    }
-    names
 }
 
 /// The command line's variables replace entries of `environment`. The others need an env file.
 fn settings(
-    draft: &StackDraft<'_>,
+    import: &StackImport<'_>,
     application: &[(String, Written)],
     variables: &BTreeSet<String>,
 ) -> (Vec<(Written, String)>, EnvFile) {
     let (mut changes, mut further) = (Vec::new(), EnvFile::default());
-    for (name, value) in draft.settings.iter().rev() {
-        let is_proposed = draft.proposal.settings.contains_key(name) || name == "DATABASE_URL";
+    for (name, value) in import.variables.iter().rev() {
+        let is_proposed = import.proposal.app.variables.contains_key(name);
         if variables.contains(name) && !is_proposed {
             continue;
         }
@@ -187,13 +181,13 @@ fn settings(
 }
 
 /// The entries of any service that have a value which the command line's secrets replace.
-fn shared_secrets(draft: &StackDraft<'_>, compose: &ComposeFile) -> Vec<(Written, String)> {
+fn shared_secrets(import: &StackImport<'_>, compose: &ComposeFile) -> Vec<(Written, String)> {
     let mut changes = Vec::new();
     for (_, service) in compose.services() {
         changes.extend(EnvironmentEntry::all(&service).iter().filter_map(|entry| {
             let old = (entry.name.to_owned(), entry.value?.to_owned());
-            let (name, _) = draft.proposal.replaced.get(&old)?;
-            entry.changed_to(draft.settings.get(name)?)
+            let (name, _) = import.proposal.replaced.get(&old)?;
+            entry.changed_to(import.variables.get(name)?)
         }));
     }
     changes
@@ -219,18 +213,18 @@ fn pinned_contexts(compose: &ComposeFile) -> Result<Vec<(Written, String)>> {
     Ok(changes)
 }
 
-fn seal_environment(draft: &mut StackDraft<'_>, compose: &mut ComposeFile) -> Result<()> {
+fn seal_environment(import: &mut StackImport<'_>, compose: &mut ComposeFile) -> Result<()> {
     let mut changes = Vec::new();
     for (_, service) in compose.section("services") {
         changes.extend(EnvironmentEntry::all(&service).iter().filter_map(|entry| {
-            entry.changed_to(&draft.secrets.if_password(entry.name, entry.value?)?)
+            entry.changed_to(&import.secrets.if_password(entry.name, entry.value?)?)
         }));
     }
     compose.replace(changes)
 }
 
 /// What a path needs beyond a copy.
-fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
+fn adapt(import: &mut StackImport<'_>, compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
     let (user, shown) = (
         path.user.as_str(),
         path.from
@@ -241,11 +235,11 @@ fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath)
             ),
     );
     match &path.usage {
-        PathUse::Context { .. } => build_here(compose, path)?,
+        PathUse::Context { .. } => paths::build_here(compose, path)?,
         PathUse::Sources => {
-            unmount(compose, path)?;
+            paths::unmount(compose, path)?;
             let words = "{} no longer mounts {}, because its image has the sources. What it writes there is not kept.";
-            draft.notes.push(Text::fill(words, [user, &shown]));
+            import.notes.push(Text::fill(words, [user, &shown]));
         }
         PathUse::Data
             if path
@@ -254,7 +248,7 @@ fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath)
                 .is_ok_and(|mut files| files.next().is_some()) =>
         {
             let words = "{} counts as data, so it is not copied and starts empty. A folder that is mounted with :ro is copied.";
-            draft.notes.push(Text::fill(words, [shown]));
+            import.notes.push(Text::fill(words, [shown]));
         }
         PathUse::EnvFile { is_raw } if path.from.exists() => {
             ensure!(
@@ -264,49 +258,11 @@ fn adapt(draft: &mut StackDraft<'_>, compose: &mut ComposeFile, path: &UsedPath)
             );
         }
         PathUse::Secret if path.from.exists() => {
-            let name = draft.secrets.store(user, &read_text(&path.from)?);
+            let name = import.secrets.store(user, &read_text(&path.from)?);
             let stored = format!("{{ external: true, name: {name} }}");
             compose.edit(|text| yaml_edit::set(text, &["secrets", user], &stored))?;
         }
         _ => {}
-    }
-    Ok(())
-}
-
-/// The new texts of the paths that have another place in the stack.
-pub(crate) fn moved(used: &[UsedPath]) -> impl Iterator<Item = (Written, String)> {
-    used.iter()
-        .filter(|path| !path.node.is_map() && path.usage != PathUse::Sources)
-        .filter_map(|path| Some((path.node.clone(), path.rewritten.clone()?)))
-}
-
-pub(crate) fn unmount(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
-    let service = compose.service(&path.user)?;
-    let kept = items(&service, "volumes")
-        .iter()
-        .filter(|item| short_or(item, "source").and_then(|node| node.text()) != path.node.text());
-    compose.set(&path.user, "volumes", &list(kept.map(flow)))
-}
-
-/// Beside `build`, `image` names the result, which other services may use. No registry has it.
-pub(crate) fn build_here(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
-    if path.node.is_map() {
-        compose.set_in_build(&path.user, "context", format!("./{}", path.to))?;
-    }
-    let service = compose.service(&path.user)?;
-    let (Some(image), Some(build)) = (service.get("image"), service.get("build")) else {
-        return Ok(());
-    };
-    for (name, other) in compose.services() {
-        if other
-            .get("image")
-            .is_some_and(|other| other.text() == image.text())
-        {
-            compose.set(&name, "pull_policy", "build")?;
-            if other.get("build").is_none() {
-                compose.set(&name, "build", &flow(build))?;
-            }
-        }
     }
     Ok(())
 }

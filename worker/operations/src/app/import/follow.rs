@@ -6,26 +6,25 @@ use anyhow::{Context as _, Result, ensure};
 use windlass_report::report::message::Text;
 use windlass_service::daemon::app_follow::rule::{self, KEY};
 
+use super::state::StackImport;
 use crate::app::compose::file::{ComposeFile, is_built, list, map};
-use crate::app::derive::draft::StackDraft;
-use crate::app::source::{follow_address, stored};
-use crate::app::source::git_context::GitContext;
 use crate::app::names::{folder_of, relative};
-use crate::app::options::{AppAddition, AppFollow};
-use crate::app::commands::own_checkout;
+use crate::app::options::{AppFollow, SourceOptions};
+use crate::app::source::git_context::GitContext;
 use crate::app::source::given::AppSource;
+use crate::app::source::{follow_address, stored};
 use crate::checkout::Checkout;
-use crate::setup::{git, yaml_edit};
 use crate::setup::yaml_edit::scalar;
+use crate::setup::{git, yaml_edit};
 
-/// What `app add` reads. With `--branch`, that is the branch at the remote, also for a checkout.
-pub(crate) fn source(args: &AppAddition) -> Result<String> {
+/// The location that `app add` reads. With `--branch`, that is the branch at the remote, also for a checkout.
+pub(crate) fn source(args: &SourceOptions) -> Result<String> {
     let Some(branch) = args.follow.as_ref().and_then(|it| it.branch.clone()) else {
-        return Ok(args.source.clone());
+        return Ok(args.location.clone());
     };
-    let mut context = match GitContext::parse(&args.source) {
+    let mut context = match GitContext::parse(&args.location) {
         Some(given) => given,
-        None => of_checkout(Path::new(&args.source))?,
+        None => of_checkout(Path::new(&args.location))?,
     };
     ensure!(
         ["HEAD", &branch].contains(&context.revision.as_str()),
@@ -56,28 +55,18 @@ fn of_checkout(path: &Path) -> Result<GitContext> {
     Ok(context)
 }
 
-/// Lets `windlass status --wait` find the cluster from the checkout that was added.
-pub(crate) fn remember_cluster(session: &Checkout, args: &AppAddition) {
-    let given = Path::new(&args.source).canonicalize().ok();
-    let root = given
-        .filter(|_| args.follow.is_some())
-        .and_then(|path| own_checkout::application_root(&path, Some(session.repo())));
-    // The application is committed by now, and a read-only checkout only needs -C.
-    drop(root.map(|root| own_checkout::remember_cluster(session, &root)));
-}
-
-pub(crate) fn record(
+pub(super) fn record(
     session: &Checkout,
-    draft: &mut StackDraft<'_>,
+    import: &mut StackImport<'_>,
     source: &AppSource,
     compose: &mut ComposeFile,
 ) -> Result<()> {
-    let args = draft.args;
-    let Some(options) = &args.follow else {
+    let args = import.options;
+    let Some(options) = &args.source.follow else {
         return Ok(());
     };
     if compose.services().iter().any(|(_, keys)| is_built(keys)) {
-        follow_branch(draft, options, source, compose)?;
+        follow_branch(import, options, source, compose)?;
     } else {
         ensure!(
             options.token.is_none()
@@ -86,33 +75,33 @@ pub(crate) fn record(
                 && !options.wait_for_ci,
             "the application is pulled as an image, so --follow follows its tag: omit --branch and the other options for Git. A private image needs --registry-user"
         );
-        for (service, _) in compose.application(args.service.as_deref())? {
+        for (service, _) in compose.application(args.settings.service.as_deref())? {
             compose.set(&service, KEY, "true")?;
         }
-        draft
+        import
             .notes
             .push("The worker releases each new digest of the image's tag.".into());
     }
-    let rules = rule::of_stack(&draft.name, "compose.yaml", &compose.text)?;
+    let rules = rule::of_stack(&import.proposal.app.name, "compose.yaml", &compose.text)?;
     ensure!(!rules.is_empty(), "--follow needs an image with a tag");
     for followed in rules.iter().filter_map(rule::FollowRule::branch) {
         let warning = follow_address::try_as_worker(session, followed, options.token.as_ref())?;
-        draft.warnings.extend(warning);
+        import.warnings.extend(warning);
     }
     Ok(())
 }
 
 fn follow_branch(
-    draft: &mut StackDraft<'_>,
+    import: &mut StackImport<'_>,
     options: &AppFollow,
     source: &AppSource,
     compose: &mut ComposeFile,
 ) -> Result<()> {
     ensure!(
-        !draft.copy.pins.is_empty(),
+        !import.copy.pins.is_empty(),
         "--follow needs a Git URL, or a checkout without uncommitted edits. For a private repository, give --follow-token instead of a GIT_ secret"
     );
-    let (url, branch) = match GitContext::parse(&self::source(draft.args)?) {
+    let (url, branch) = match GitContext::parse(&self::source(&import.options.source)?) {
         Some(given) => (given.url, remote_branch(&source.root, &given.revision)?),
         None => upstream(&source.root)?,
     };
@@ -123,12 +112,12 @@ fn follow_branch(
     let mut keys = vec![("branch", scalar(&branch))];
     keys.extend(resolved.as_deref().map(|url| ("url", scalar(url))));
     let fetched = resolved.unwrap_or(derived);
-    keys.extend(
-        options
-            .token
-            .as_ref()
-            .map(|token| ("token", draft.secrets.store("follow_token", token.reveal()))),
-    );
+    keys.extend(options.token.as_ref().map(|token| {
+        (
+            "token",
+            import.secrets.store("follow_token", token.reveal()),
+        )
+    }));
     keys.extend(options.user.as_deref().map(|user| ("user", scalar(user))));
     keys.extend(options.forge.as_deref().map(|kind| ("forge", scalar(kind))));
     keys.extend(
@@ -139,11 +128,11 @@ fn follow_branch(
     keys.extend(submodules(&source.root)?.map(|urls| ("submodules", urls)));
     compose.edit(|text| yaml_edit::set(text, &["x-source", "repository"], &scalar(&url)))?;
     compose.edit(|text| yaml_edit::set(text, &[KEY], &map(keys.into_iter())))?;
-    draft.notes.push(Text::fill(
+    import.notes.push(Text::fill(
         "The worker polls {}, and releases each new commit of {}.",
         [&fetched, &branch],
     ));
-    draft.notes.push(Text::fill(
+    import.notes.push(Text::fill(
         "With a public_url in worker.yaml and a token that allows it, the worker adds a webhook. To add it manually, send pushes as JSON to {}, with the secret that {} names.",
         [format!("PUBLIC_URL/hooks/{}", options.forge.as_deref().unwrap_or("FORGE")).as_str(), "hook.secret_files"],
     ));

@@ -6,58 +6,45 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use windlass_model::model::{self, Model, is_system_path};
+use windlass_model::model::stack::{Mount, Stack, Storage};
+use windlass_model::model::{ModelStacksExt as _, is_system_path};
 use windlass_report::report::message::Text;
 
 use crate::app::compose::file::ComposeFile;
-use crate::app::derive::draft::StackDraft;
 use crate::app::compose::mounts::WrittenMount;
-use crate::setup::{placement, git, yaml_edit};
-use crate::setup::placement::entries;
-use crate::app::derive::stack_values;
-use crate::app::derive::stack_values::{host_of, is_loopback, revealed};
+use crate::app::derive::StackDraft;
+use crate::app::derive::stack_values::{self, host_of, is_loopback, revealed};
 use crate::app::words::has_word;
-use crate::checkout::Checkout;
-use crate::setup::change::RepoChange;
-use crate::setup::yaml_edit::scalar;
+use crate::setup::git;
+use crate::setup::yaml_edit::{self, scalar};
 
 /// The keys that tie a volume or network to something outside its stack.
 const FIXING_KEYS: [&str; 4] = ["name", "external", "driver", "driver_opts"];
 
-/// The stack must be in `change`, with its secrets.
-pub(crate) fn separate(
-    session: &Checkout,
-    draft: &mut StackDraft<'_>,
-    change: &mut RepoChange,
-    compose: &mut ComposeFile,
-) -> Result<()> {
-    let model = model::load_partly(change.snapshot());
-    let Some(model) = model.filter(|_| !draft.args.shares_storage) else {
+pub(crate) fn separate(draft: &mut StackDraft<'_>) -> Result<()> {
+    let model = draft.load()?;
+    let Some(ours) = model.as_ref().and_then(|it| it.stack(draft.name())) else {
         return Ok(());
     };
-    let ours = placement::stack(&model, &draft.name);
-    let all = model.definitions.get("stacks").into_iter().flatten();
-    for (name, _) in all {
-        let (name, theirs) = (name.as_str(), placement::stack(&model, name.as_str()));
-        if name == draft.name {
-            continue;
-        }
+    let others = model.iter().flat_map(|model| model.stacks());
+    for theirs in others.filter(|other| other.name != ours.name) {
+        let (name, compose) = (&theirs.name, &mut draft.compose);
         let mut own = separate_mounts(compose, ours, theirs)?;
         own.extend(separate_networks(compose, ours, theirs)?);
         let database = compose.field(&compose.tree, "x-database");
-        if let Some(database) = database.filter(|it| theirs["database"] == it.as_str()) {
-            separate_database(draft, change, compose, &database)?;
+        if let Some(database) = database.filter(|it| theirs.database.as_ref() == Some(it)) {
+            separate_database(draft, &database)?;
             own.insert(format!("the database {database}"));
         }
         if !own.is_empty() {
             let start = Text::fill("The stack {} already uses ", [name]);
             let end = Text::fill(
                 ", so {} gets its own, which start empty. To share them instead, give --share-storage.",
-                [&draft.name],
+                [&ours.name],
             );
             draft.notes.push(start.join(Text::list(own, 10)).join(end));
         }
-        for variable in same_stores(session, change, ours, theirs) {
+        for variable in same_stores(draft, ours, theirs) {
             let words = "{} is the same as in the stack {}, so both use the same data outside the cluster. Change it with `windlass app env`.";
             draft.warnings.push(Text::fill(words, [&variable, name]));
         }
@@ -65,26 +52,25 @@ pub(crate) fn separate(
     Ok(())
 }
 
-/// Names the storage outside the container, if a mount in normal form writes data there.
-fn written_place(mount: &Value) -> Option<String> {
-    let options = mount["options"]["o"].as_str().unwrap_or_default();
+/// Names the storage outside the container, if the mount writes data there.
+fn written_place(mount: &Mount) -> Option<String> {
+    let options = mount.option("o").unwrap_or_default();
     let server = options.split(',').find_map(|it| it.strip_prefix("addr="));
-    let place = mount["options"]["device"].as_str();
-    let place = place.or_else(|| mount["source"].as_str())?;
-    let is_data = mount["create"] != false && mount["options"]["type"] != "tmpfs";
-    (is_data && mount["read_only"] != true && !place.is_empty() && !is_system_path(place))
-        .then(|| format!("{}{place}", server.unwrap_or_default()))
+    let place = mount.option("device").unwrap_or_else(|| mount.source());
+    let is_data =
+        mount.keeps_writes() && !matches!(mount.storage, Storage::Bind { create: false, .. });
+    (is_data && !is_system_path(place)).then(|| format!("{}{place}", server.unwrap_or_default()))
 }
 
-fn written_places(stack: &Value) -> BTreeSet<String> {
-    let lists = entries(&stack["services"]).filter_map(|(_, it)| it["mounts"].as_array());
-    lists.flatten().filter_map(written_place).collect()
+fn written_places(stack: &Stack) -> BTreeSet<String> {
+    let mounts = stack.services.values().flat_map(|service| &service.mounts);
+    mounts.filter_map(written_place).collect()
 }
 
 fn separate_mounts(
     compose: &mut ComposeFile,
-    ours: &Value,
-    theirs: &Value,
+    ours: &Stack,
+    theirs: &Stack,
 ) -> Result<BTreeSet<String>> {
     let taken = written_places(theirs);
     let is_taken = |place: &String| {
@@ -95,9 +81,8 @@ fn separate_mounts(
     };
     let mounts = WrittenMount::all(compose);
     let shared = mounts.iter().filter(|mount| {
-        let normal = ours["services"][&mount.service]["mounts"].as_array();
-        let mut normal = normal.into_iter().flatten();
-        let normal = normal.find(|it| it["target"] == mount.target);
+        let service = ours.services.get(&mount.service);
+        let normal = service.and_then(|it| it.mounts.iter().find(|it| it.target == mount.target));
         normal.and_then(written_place).filter(is_taken).is_some()
     });
     let (mut own, mut edits, mut volumes) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
@@ -121,11 +106,15 @@ fn separate_mounts(
 }
 
 /// The networks of a stack, each with the services that join it.
-fn attachments(stack: &Value) -> BTreeSet<(&str, &str)> {
+fn attachments(stack: &Stack) -> BTreeSet<(&str, &str)> {
     let mut all = BTreeSet::new();
-    for (service, keys) in entries(&stack["services"]) {
-        let networks = keys["networks"].as_array().into_iter().flatten();
-        all.extend(networks.filter_map(|it| Some((it["name"].as_str()?, service))));
+    for (name, service) in &stack.services {
+        all.extend(
+            service
+                .networks
+                .iter()
+                .map(|it| (it.name.as_str(), name.as_str())),
+        );
     }
     all
 }
@@ -134,8 +123,8 @@ fn attachments(stack: &Value) -> BTreeSet<(&str, &str)> {
 /// to connect stacks, so it is left only for the sake of a database.
 fn separate_networks(
     compose: &mut ComposeFile,
-    ours: &Value,
-    theirs: &Value,
+    ours: &Stack,
+    theirs: &Stack,
 ) -> Result<BTreeSet<String>> {
     let (ambiguous, mut own) = (&attachments(ours) & &attachments(theirs), BTreeSet::new());
     for (key, keys) in compose.section("networks") {
@@ -144,7 +133,7 @@ fn separate_networks(
         let name = name.or_else(|| compose.field(&keys, "name"));
         let name = name.unwrap_or_else(|| key.clone());
         let is_ambiguous = ambiguous.iter().any(|(network, service)| {
-            *network == name && (external.is_none() || ours["servers"].get(*service).is_some())
+            *network == name && (external.is_none() || ours.servers.contains_key(*service))
         });
         if is_ambiguous && name != "host" {
             unfix(compose, "networks", &key)?;
@@ -162,13 +151,9 @@ fn unfix(compose: &mut ComposeFile, section: &str, key: &str) -> Result<()> {
 
 /// Defines a database like `old` under the stack's name, and changes the logins. Without a password
 /// of `old`, the stack cannot reach that even through a value that was missed.
-fn separate_database(
-    draft: &StackDraft<'_>,
-    change: &mut RepoChange,
-    compose: &mut ComposeFile,
-    old: &str,
-) -> Result<()> {
-    let (stack, file) = (&draft.name, format!("databases/{}.yaml", draft.name));
+fn separate_database(draft: &mut StackDraft<'_>, old: &str) -> Result<()> {
+    let (stack, change) = (&draft.secrets.stack.clone(), &mut draft.change);
+    let file = format!("databases/{stack}.yaml");
     let refusal = format!(
         "another stack uses the database {old}: give another --name, a database of its own in `x-database`, or --share-storage"
     );
@@ -183,55 +168,53 @@ fn separate_database(
     let reference = |keys: &Value| format!("${{{}}}", keys["password"].as_str().unwrap_or(""));
     let old_name = before["name"].as_str().unwrap_or(old);
     let new_name = after["name"].as_str().unwrap_or(stack);
-    stack_values::rewrite(change, stack, compose, |value| {
+    stack_values::rewrite(draft, |value| {
         let words = "DATABASE DB MARIADB MYSQL PGDATABASE PGUSER POSTGRES";
         if value.text == old_name && has_word(words, value.name) {
-            return new_name.to_owned();
+            return Some(new_name.to_owned());
         }
         let text = value.text.replace(&reference(&before), &reference(&after));
-        match host_of(&text).as_deref() {
+        Some(match host_of(&text).as_deref() {
             Some("db") => text.replace(&format!("/{old_name}"), &format!("/{new_name}")),
             _ => text,
-        }
+        })
     })?;
-    compose.edit(|text| yaml_edit::set(text, &["x-database"], &scalar(stack)))?;
-    change.put(&format!("stacks/{stack}/compose.yaml"), &compose.text);
-    let model = model::load_partly(change.snapshot());
+    draft
+        .compose
+        .edit(|text| yaml_edit::set(text, &["x-database"], &scalar(stack)))?;
+    let model = draft.load()?;
     let used = model
         .as_ref()
-        .map(|it| &placement::stack(it, stack)["secrets"]);
-    let used = used.and_then(Value::as_array).cloned().unwrap_or_default();
+        .and_then(|it| it.stack(stack))
+        .map(|it| &it.secrets);
+    let is_used = |login: &Value| {
+        used.into_iter()
+            .flatten()
+            .any(|it| login["password"] == *it)
+    };
     let mut logins = before["users"]
         .as_array()
         .into_iter()
         .flatten()
         .chain([&before]);
-    ensure!(
-        old != stack && !logins.any(|login| used.contains(&login["password"])),
-        "{refusal}"
-    );
+    ensure!(old != stack && !logins.any(is_used), "{refusal}");
     Ok(())
 }
 
 /// The variables that name the same database or bucket outside the cluster in both stacks.
-fn same_stores(
-    session: &Checkout,
-    change: &RepoChange,
-    ours: &Value,
-    theirs: &Value,
-) -> BTreeSet<String> {
+fn same_stores(draft: &StackDraft<'_>, ours: &Stack, theirs: &Stack) -> BTreeSet<String> {
     const STORES: &str = "BUCKET DATABASE DB MONGO MONGODB MYSQL PGHOST POSTGRES REDIS";
-    let variables = |stack: &Value| {
-        let mut all = BTreeSet::new();
-        for (_, service) in entries(&stack["services"]) {
-            for (name, value) in entries(&service["environment"]) {
-                if has_word(STORES, name) && has_word("BUCKET DSN HOST PGHOST URI URL", name) {
-                    all.insert((name.to_owned(), value.as_str().unwrap_or("").to_owned()));
-                }
-            }
-        }
-        all
+    let variables = |stack: &Stack| {
+        let all = stack
+            .services
+            .values()
+            .flat_map(|service| &service.environment);
+        let stores = all.filter(|(name, _)| {
+            has_word(STORES, name) && has_word("BUCKET DSN HOST PGHOST URI URL", name)
+        });
+        BTreeSet::from_iter(stores.map(|(name, value)| (name.clone(), value.as_str().to_owned())))
     };
+    let (session, change) = (draft.session, &draft.change);
     let (mut same, others) = (BTreeSet::new(), variables(theirs));
     for (name, text) in variables(ours) {
         let value = revealed(session, change, ours, &text).unwrap_or_default();
@@ -248,17 +231,20 @@ fn same_stores(
 }
 
 /// Removing an application leaves its data on the nodes, where one of the same name finds it.
-pub(crate) fn note_earlier_data(session: &Checkout, draft: &mut StackDraft<'_>, model: &Model) {
-    let folder = format!("stacks/{}", draft.name);
+pub(crate) fn note_earlier_data(draft: &mut StackDraft<'_>) -> Result<()> {
+    let (session, folder) = (draft.session, format!("stacks/{}", draft.name()));
     let last = git::run(session.repo(), &["log", "-1", "--format=%h", "--", &folder]);
     let commit = last.ok().filter(|commit| !commit.is_empty());
     let Some(old) = commit
         .as_ref()
         .and_then(|it| session.defined(&format!("{it}~")))
     else {
-        return;
+        return Ok(());
     };
-    let [old, new] = [&*old, model].map(|it| written_places(placement::stack(it, &draft.name)));
+    let new = draft.load()?;
+    let places =
+        [Some(&*old), new.as_ref()].map(|model| model?.stack(draft.name()).map(written_places));
+    let [old, new] = places.map(Option::unwrap_or_default);
     let found = &old & &new;
     if !found.is_empty() {
         let words = "The commit {} removed an application of this name. If that was deployed, this one finds its data in ";
@@ -267,4 +253,5 @@ pub(crate) fn note_earlier_data(session: &Checkout, draft: &mut StackDraft<'_>, 
             .notes
             .push(start.words(". To start empty, give another --name."));
     }
+    Ok(())
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::doubts::VariableDoubt;
-use super::{values, AppProject, AppProposal};
 use super::values::VariableRole;
+use super::{AppProject, AppProposal, values};
 use crate::app::compose::file::{flow, leaves};
 use crate::app::words::{find, find_all, has_word, is_match};
 
@@ -77,8 +77,8 @@ impl StackHosts {
             names.push(name.clone());
             mounts.extend(keys.get("volumes").map(flow));
         }
-        names.extend(proposal.args.database.map(|_| "db".to_owned()));
-        names.extend(proposal.args.redis.as_ref().map(|_| "redis".to_owned()));
+        names.extend(proposal.app.database_kind().map(|_| "db".to_owned()));
+        names.extend(proposal.app.redis.as_ref().map(|_| "redis".to_owned()));
         Self {
             names,
             mounts,
@@ -142,8 +142,8 @@ pub(super) fn check(
     let hosts = StackHosts::of(project, proposal);
     for (name, value) in received {
         let is_replaced = project.given.contains_key(name)
-            || proposal.settings.contains_key(name)
-            || proposal.database_settings.contains_key(name);
+            || proposal.app.variables.contains_key(name)
+            || proposal.app.redis.is_some() && is_for_cache(name, value);
         if !is_replaced
             && proposal.url.starts_with("https:")
             && !values::is_foreign(name)
@@ -160,11 +160,11 @@ pub(super) fn check(
         };
         let is_itself = has_word("BIND HEALTH HEALTHCHECK INTERNAL LISTEN", name)
             || host == "0.0.0.0"
-            || value.contains(&format!("localhost:{}", proposal.site.1));
-        if is_itself || proposal.args.hosts.iter().any(|it| it.as_str() == host) {
+            || value.contains(&format!("localhost:{}", proposal.app.site.port));
+        if is_itself || proposal.app.site.hosts.contains(&host) {
             continue;
         }
-        let role = values::role(name, &proposal.secrets.stack);
+        let role = values::role(name, &proposal.app.name);
         if hosts.lacks(&host) && !proposal.is_in_domain(&host) {
             proposal.doubt(VariableDoubt::Unreachable, name);
         } else if matches!(role, VariableRole::PublicUrl | VariableRole::PublicHost)

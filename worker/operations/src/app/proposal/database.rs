@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::Result;
 use windlass_model::model::compose_syntax::variables_in;
 use windlass_report::report::message::Text;
 
@@ -10,6 +11,8 @@ use super::frameworks::Topic;
 use super::project::UNKNOWN;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal, ClusterTraits, settings};
+use crate::app::compose::secrets::secret_name;
+use crate::app::description::{AppDescription, DescribedRedis};
 use crate::app::options::AppDatabase;
 use crate::app::words::{find, is_match};
 
@@ -30,7 +33,8 @@ pub(super) fn propose(
     application: &ProjectService,
     cluster: &ClusterTraits,
     proposal: &mut AppProposal,
-) -> ProposedDatabase {
+) -> Result<ProposedDatabase> {
+    let former = project.environment(&application.keys);
     let hosts = StackHosts::of(project, proposal);
     let mut received = settings::received(project, application);
     received.retain(|name, value| {
@@ -44,8 +48,8 @@ pub(super) fn propose(
     let addresses = Text::list(addresses.map(|(name, _)| name), 2).plain();
     let mut backends = project.backends.iter();
     let container = backends.find(|(_, image)| is_match(DATABASES, image));
-    if proposal.args.database.is_some() {
-        describe(project, application, "--database", proposal);
+    if proposal.app.database_kind().is_some() {
+        describe(project, application, &former, "--database", proposal);
     } else if let Some((server, _)) = container {
         let is_named = |value: &String| {
             value
@@ -73,24 +77,23 @@ pub(super) fn propose(
             format!("the one in {addresses}"),
             &project.shown,
         );
-        return ProposedDatabase::External;
+        return Ok(ProposedDatabase::External);
     } else {
-        let is_open = proposal.args.guesses
+        let is_open = proposal.app.guesses
             && application.is_built
-            && !proposal.args.wants_no_database
+            && proposal.options.settings.database.is_none()
             && !received.contains_key("DATABASE_URL")
             && !hosts.has("db");
         let Some((kind, file)) = is_open
             .then(|| guess(project, application, cluster, proposal))
             .flatten()
         else {
-            return ProposedDatabase::None;
+            return Ok(ProposedDatabase::None);
         };
-        proposal.args.database = Some(kind);
-        proposal.is_database_guessed = true;
-        describe(project, application, file, proposal);
+        proposal.app.require_database(kind)?;
+        describe(project, application, &former, file, proposal);
     }
-    ProposedDatabase::Empty
+    Ok(ProposedDatabase::Empty)
 }
 
 /// The variables that the code reads, or that the project's files give it.
@@ -166,43 +169,79 @@ fn parts(
     values.collect()
 }
 
-/// The scheme that the application's driver needs for this engine.
-fn scheme(application: &ProjectService, is_mariadb: bool) -> Option<String> {
-    let mut all = application.code.all(Topic::Scheme);
-    let fitting = all.find(|fact| is_match(MARIADB, &fact.value) == is_mariadb);
-    fitting.map(|fact| fact.value.clone())
+/// The scheme that the application's driver needs for this engine, as its code or its `former` URL tells.
+fn scheme(application: &ProjectService, former: Option<&String>, is_mariadb: bool) -> String {
+    let former = former.and_then(|url| find(r"\A((?:mysql|mariadb|trilogy|postg)[\w+]*)://", url));
+    let mut known = application
+        .code
+        .all(Topic::Scheme)
+        .map(|it| it.value.clone())
+        .chain(former);
+    let usual = if is_mariadb { "mysql" } else { "postgresql" };
+    let fitting = known.find(|scheme| is_match(MARIADB, scheme) == is_mariadb);
+    fitting.unwrap_or_else(|| usual.to_owned())
 }
 
-/// For a database that `app add` creates.
-fn describe(
+/// A database's address and login, in Compose's syntax.
+struct Connection<'a> {
+    scheme: &'a str,
+    host: &'a str,
+    user: &'a str,
+    password: &'a str,
+    name: &'a str,
+}
+
+impl Connection<'_> {
+    /// Fills in a value of `parts`.
+    fn fill(&self, value: &str) -> String {
+        let url = format!("{}://{{user}}:{{password}}@{{host}}/{{name}}", self.scheme);
+        value
+            .replace("{url}", &url)
+            .replace("{host}", self.host)
+            .replace("{user}", self.user)
+            .replace("{name}", self.name)
+            .replace("{password}", self.password)
+    }
+}
+
+/// Names the new Redis in `REDIS_URL`. The number of the database in the `former` variables stays.
+pub(super) fn connect_redis(former: &BTreeMap<String, String>, proposal: &mut AppProposal) {
+    let number = former
+        .get("REDIS_URL")
+        .and_then(|url| find(r"\Arediss?://[^/]*/(\d+)", url));
+    let url = format!(
+        "{}/{}",
+        DescribedRedis::ADDRESS,
+        number.as_deref().unwrap_or("0")
+    );
+    let (variables, redis) = (&mut proposal.app.variables, proposal.app.redis.as_ref());
+    variables.extend(redis.map(|_| ("REDIS_URL".to_owned(), url)));
+}
+
+/// Names the description's new database in the variables that the code reads. The `former` variables
+/// may tell the driver's scheme, and `source` is for the table.
+pub(super) fn describe(
     project: &AppProject,
     application: &ProjectService,
+    former: &BTreeMap<String, String>,
     source: &str,
     proposal: &mut AppProposal,
 ) {
-    let code = &application.code;
-    let is_mariadb = proposal.args.database == Some(AppDatabase::MariaDb);
-    let (read, received) = (
-        known(project, application),
-        settings::received(project, application),
-    );
+    let Some(database) = proposal.app.database.clone() else {
+        return;
+    };
+    let (is_mariadb, kind) = match database.kind {
+        Some(AppDatabase::MariaDb) => (true, "the cluster's MariaDB"),
+        Some(AppDatabase::Postgres) => (false, "a PostgreSQL container"),
+        _ => (false, "the cluster's PostgreSQL"),
+    };
+    let received = settings::received(project, application);
     // The files cannot have the login of a new database, but they may have that of their own.
     let has_own = project.backends.values().any(|it| is_match(DATABASES, it));
-    let mut settings = parts(
-        &read,
-        if has_own { &received } else { &project.given },
-        is_mariadb,
-    );
-    for value in settings.values_mut() {
-        *value = value.replace("{host}", "db").replace("{user}", "{name}");
-    }
-    settings.insert("DATABASE_URL".to_owned(), "{url}".to_owned());
-    let kind = match proposal.args.database {
-        Some(AppDatabase::MariaDb) => "the cluster's MariaDB",
-        Some(AppDatabase::Postgres) => "a PostgreSQL container",
-        _ => "the cluster's PostgreSQL",
-    };
-    let others = if settings.len() > 1 {
+    let fixed = if has_own { &received } else { &project.given };
+    let mut values = parts(&known(project, application), fixed, is_mariadb);
+    values.insert("DATABASE_URL".to_owned(), "{url}".to_owned());
+    let others = if values.len() > 1 {
         " and its parts"
     } else {
         ""
@@ -212,30 +251,58 @@ fn describe(
         format!("{kind}, in DATABASE_URL{others}"),
         source,
     );
-    proposal.database_settings = settings;
-    proposal.database_scheme = scheme(application, is_mariadb);
-    if !proposal.args.guesses {
+    let connection = Connection {
+        scheme: &scheme(application, former.get("DATABASE_URL"), is_mariadb),
+        host: "db",
+        user: &database.login,
+        password: database.password.as_deref().unwrap_or_default(),
+        name: &database.login,
+    };
+    let filled = values
+        .into_iter()
+        .map(|(name, it)| (name, connection.fill(&it)));
+    proposal.app.variables.extend(filled);
+    let secrets = variables_in(connection.password).map(str::to_owned);
+    proposal.secrets.existing.extend(secrets);
+    if !proposal.app.guesses {
         return;
     }
-    if let Some(fact) = code.first(Topic::Database).filter(|_| {
-        code.all(Topic::Database)
-            .all(|fact| is_match(MARIADB, &fact.value) != is_mariadb || fact.value == "sqlite")
-    }) {
-        proposal.warn(
-            "{} asks for another engine than {}, so the image may lack its driver.",
-            [&fact.file, kind],
-        );
+    let code = &application.code;
+    let mut engines = code.all(Topic::Database);
+    if engines.all(|it| is_match(MARIADB, &it.value) != is_mariadb || it.value == "sqlite")
+        && let Some(fact) = code.first(Topic::Database)
+    {
+        let words = "{} asks for another engine than {}, so the image may lack its driver.";
+        proposal.warn(words, [&fact.file, kind]);
     }
     for fact in code.all(Topic::FurtherDatabase) {
         let variable = format!("{}_DATABASE_URL", fact.value.to_ascii_uppercase());
         if !received.contains_key(&variable) {
-            proposal.further_databases.push(fact.value.clone());
             proposal.row("database", format!("{kind}, in {variable}"), &fact.file);
+            add_further(&mut proposal.app, &fact.value, variable, &connection);
         }
     }
 }
 
-/// For a database among the project's services that no variable of the application names.
+fn add_further(app: &mut AppDescription, purpose: &str, variable: String, main: &Connection<'_>) {
+    let name = &format!("{}-{purpose}", app.name);
+    let password = &format!("${{{}}}", secret_name(&app.name, "db"));
+    // The user of a container may create databases.
+    let is_container = app.database_kind() == Some(AppDatabase::Postgres);
+    let user = if is_container { main.user } else { name };
+    let further = Connection {
+        user,
+        password,
+        name,
+        ..*main
+    };
+    app.variables.insert(variable, further.fill("{url}"));
+    if let Some(database) = &mut app.database {
+        database.further.push(purpose.to_owned());
+    }
+}
+
+/// Names a database among the project's services, which no variable of the application names yet.
 fn connect(
     project: &AppProject,
     application: &ProjectService,
@@ -248,23 +315,21 @@ fn connect(
     let lacking = parts(&read, received, is_mariadb);
     let has_address = lacking.values().any(|it| is_match(r"\{(host|url)\}", it));
     if has_address
-        && proposal.args.guesses
+        && proposal.app.guesses
         && let Some([user, password, name]) = login(project, server, is_mariadb, proposal)
     {
-        let usual = if is_mariadb { "mysql" } else { "postgresql" };
-        let scheme = scheme(application, is_mariadb).unwrap_or_else(|| usual.to_owned());
-        for (variable, value) in &lacking {
-            let value = value
-                .replace(
-                    "{url}",
-                    &format!("{scheme}://{{user}}:{{password}}@{{host}}/{{name}}"),
-                )
-                .replace("{host}", server)
-                .replace("{user}", &user)
-                .replace("{name}", &name)
-                .replace("{password}", &password);
-            proposal.settings.insert(variable.clone(), value);
-        }
+        let scheme = &scheme(application, None, is_mariadb);
+        let connection = Connection {
+            scheme,
+            host: server,
+            user: &user,
+            password: &password,
+            name: &name,
+        };
+        let filled = lacking
+            .iter()
+            .map(|(name, it)| (name.clone(), connection.fill(it)));
+        proposal.app.variables.extend(filled);
         let names = Text::list(lacking.keys(), 2).plain();
         let value = format!("the service {server}, in {names}");
         return proposal.row("database", value, &project.shown);

@@ -60,13 +60,13 @@ impl VariableDoubt {
     }
 }
 
-/// `target` is what `app env` needs to find the application.
+/// `target_for` returns what `app env` needs to find a variable's services.
 pub(super) fn warnings(
     doubts: &BTreeMap<VariableDoubt, BTreeSet<String>>,
-    target: &str,
+    target_for: impl Fn(&str) -> String,
 ) -> Vec<Text> {
     let mut all = Vec::new();
-    let (mut reasons, mut options) = (Text::default(), BTreeMap::new());
+    let (mut reasons, mut commands) = (Text::default(), BTreeMap::<_, BTreeMap<_, _>>::new());
     for (doubt, names) in doubts {
         let reason = Text::from(doubt.words()).join(Text::list(names, usize::MAX));
         if *doubt == VariableDoubt::Published {
@@ -81,14 +81,19 @@ pub(super) fn warnings(
             reasons = reasons.words("Change that password at its server. ");
         }
         for name in names {
+            let options = commands.entry(target_for(name)).or_default();
             options.entry(name).or_insert_with(|| doubt.option(name));
         }
     }
-    if !options.is_empty() {
-        let mut options = Vec::from_iter(options.into_values());
+    for (index, (target, options)) in commands.iter().enumerate() {
+        let mut options = Vec::from_iter(options.values().map(String::as_str));
         options.sort_by_key(|option| option.starts_with('-'));
-        let words = "Run `windlass app env {} {}`, without any variable that is not used.";
-        all.push(reasons.join(Text::fill(words, [target, options.join(" ").as_str()])));
+        let words = match index {
+            0 => "Run `windlass app env {} {}`, without any variable that is not used.",
+            _ => " Also run `windlass app env {} {}`.",
+        };
+        reasons = reasons.join(Text::fill(words, [target, &options.join(" ")]));
     }
+    all.extend((!commands.is_empty()).then_some(reasons));
     all
 }

@@ -2,7 +2,8 @@
 
 use super::project_service::ProjectService;
 use super::site_port::routed_port;
-use super::{AppProject, AppProposal, FurtherSite};
+use super::{AppProject, AppProposal};
+use crate::app::description::FurtherSite;
 use crate::app::words::{find, is_match};
 
 /// `routes` is the configuration of the proxy that was removed.
@@ -14,7 +15,7 @@ pub(super) fn propose(
 ) {
     for view in views.iter().filter(|view| !view.is_tool()) {
         let Some(port) =
-            routed_port(project, view, routes).filter(|_| view.name != proposal.site.0)
+            routed_port(project, view, routes).filter(|_| view.name != proposal.app.site.service)
         else {
             continue;
         };
@@ -24,7 +25,7 @@ pub(super) fn propose(
             .filter(|_| !is_match("(?i)auth|allowlist|whitelist", &labels));
         let path = find(r"PathPrefix\(`(/media)/?`", routes)
             .filter(|_| view.base.contains("nginx") && !is_match("(?i)auth", routes));
-        if proposal.args.guesses && (subdomain.is_some() || path.is_some()) {
+        if proposal.app.guesses && (subdomain.is_some() || path.is_some()) {
             let subdomain = subdomain.unwrap_or_default();
             let place = format!(
                 "{subdomain}{}{}",
@@ -36,8 +37,9 @@ pub(super) fn propose(
                 format!("{place} at {port} of {}", view.name),
                 "the proxy's settings",
             );
-            proposal.further_sites.push(FurtherSite {
-                target: (view.name.clone(), port),
+            proposal.app.further_sites.push(FurtherSite {
+                service: view.name.clone(),
+                port,
                 subdomain,
                 path,
             });

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use windlass_model::model::compose_syntax::variables_in;
 
-use super::{values, AppProject, AppProposal};
 use super::values::VariableRole;
+use super::{AppProject, AppProposal, values};
 
 pub(super) fn trace(project: &AppProject, application: &str, proposal: &mut AppProposal) {
     let (mut all, mut of_servers) = (Vec::new(), BTreeSet::new());
@@ -17,8 +17,13 @@ pub(super) fn trace(project: &AppProject, application: &str, proposal: &mut AppP
         }
         all.push((service, literals));
     }
-    let generated = Vec::from_iter(proposal.args.generated.iter().map(|(name, _)| name));
-    let typed = proposal.args.secrets.iter().map(|(name, _)| name);
+    let generated = Vec::from_iter(proposal.options.generated.iter().map(|it| &it.name));
+    let typed = proposal
+        .options
+        .variables
+        .secrets
+        .iter()
+        .map(|(name, _)| name);
     let own = all.iter().find(|(service, _)| service == application);
     for name in generated.iter().copied().chain(typed) {
         let own = own.and_then(|(_, literals)| literals.get(name));

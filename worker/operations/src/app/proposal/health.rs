@@ -4,10 +4,9 @@ use super::frameworks::Topic;
 use super::mounts::CODE;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
+use crate::app::description::HealthCheck;
 use crate::app::words::{find_all, is_match};
 
-/// A first page often leads to a login, and `curl -f` accepts a redirect too.
-const OF_GUESSED_PATH: &[u16] = &[200, 204, 301, 302, 303, 307, 308, 401];
 /// Templates and sources of pages, which an API lacks.
 const PAGES: &str = r"\.(astro|cshtml|ejs|erb|h?eex|haml|hbs|\w*html|j2|jsx|njk|pug|slim|svelte|templ|tmpl|tsx|twig|vue|blade\.php)$|(^|/)index\.php$";
 const DEFAULT: &str = "default; set with --health PATH";
@@ -18,16 +17,16 @@ pub(super) fn propose(
     application: &ProjectService,
     proposal: &mut AppProposal,
 ) {
-    if proposal.args.health.is_some() || !proposal.args.guesses {
-        let source = if proposal.args.health.is_some() {
+    if proposal.options.settings.health.is_some() || !proposal.app.guesses {
+        let source = if proposal.options.settings.health.is_some() {
             "--health"
         } else {
             DEFAULT
         };
-        let path = proposal.args.health.as_deref().unwrap_or("/");
+        let path = proposal.options.settings.health.as_deref().unwrap_or("/");
         return proposal.row("health check", format!("{path} answers 200"), source);
     }
-    let (site, port) = &proposal.site;
+    let (site, port) = (&proposal.app.site.service, &proposal.app.site.port);
     let is_direct = *site == application.name;
     // A proxy in front passes the path on, but a separate front end does not.
     let is_reached = is_direct
@@ -69,6 +68,6 @@ pub(super) fn propose(
         format!("{path} answers, or redirects"),
         source,
     );
-    proposal.args.health = Some(path);
-    proposal.healthy_statuses = OF_GUESSED_PATH;
+    let is_lenient = true;
+    proposal.app.site.health = Some(HealthCheck { path, is_lenient });
 }

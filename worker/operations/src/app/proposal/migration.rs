@@ -23,7 +23,7 @@ pub(super) fn propose(
     is_empty: bool,
     proposal: &mut AppProposal,
 ) {
-    if let Some(line) = proposal.args.migrate.clone() {
+    if let Some(line) = proposal.options.settings.migrate.clone() {
         let shown = if line.contains('=') {
             "as given"
         } else {
@@ -35,7 +35,7 @@ pub(super) fn propose(
         return proposal.row("migration", OWN, &project.shown);
     }
     let (code, target) = (&application.code, proposal.target.clone());
-    let is_needed = is_empty && application.is_built && proposal.args.guesses;
+    let is_needed = is_empty && application.is_built && proposal.app.guesses;
     let known = code
         .first(Topic::Migration)
         .or_else(|| code.first(Topic::SourceMigration));
@@ -43,7 +43,7 @@ pub(super) fn propose(
     if let Some(fact) = known.filter(|fact| can_run(project, application, fact)) {
         let line = command(project, application, fact);
         proposal.row("migration", &line, &fact.file);
-        proposal.args.migrate = Some(line);
+        proposal.app.migration = Some(line);
         return;
     }
     if let Some(fact) = code.first(Topic::OwnMigration) {
@@ -115,7 +115,7 @@ fn is_run_by_project(
         .iter()
         .any(|(name, keys)| name.starts_with("migrat") || is_match(MIGRATES, &flow(keys)));
     let awaits_own_job = dependencies(&application.keys).iter().any(|(name, how)| {
-        how.contains("completed_successfully") && proposal.application.iter().any(|it| it == name)
+        how.contains("completed_successfully") && proposal.app.services.iter().any(|it| it == name)
     });
     let has_switch = settings::received(project, application)
         .iter()

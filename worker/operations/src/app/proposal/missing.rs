@@ -8,8 +8,8 @@ use windlass_model::model::compose_syntax::is_password;
 use windlass_model::secrets::SecretText;
 use windlass_report::report::escape::clean;
 
-use crate::app::options::AppAddition;
 use crate::app::compose::secrets::is_secret;
+use crate::app::options::AddOptions;
 use crate::console::Console;
 use crate::shell_word::quoted;
 
@@ -82,7 +82,7 @@ impl MissingAnswer {
     }
 
     /// Returns false if there is no answer.
-    fn ask(&self, console: &dyn Console, args: &mut AppAddition) -> Result<bool> {
+    fn ask(&self, console: &dyn Console, args: &mut AddOptions) -> Result<bool> {
         let question = clean(&match self {
             Self::Host => "The site's host name:".to_owned(),
             Self::File(files) => format!("Which file ({})?", files.join(", ")),
@@ -117,28 +117,38 @@ impl MissingAnswer {
         let Some(answer) = answer.filter(|text| may_be_empty || !text.is_empty()) else {
             return Ok(false);
         };
+        self.record(answer, is_secret, args)?;
+        Ok(true)
+    }
+
+    fn record(&self, answer: String, is_secret: bool, args: &mut AddOptions) -> Result<()> {
         match self {
             Self::Host => args
+                .settings
                 .hosts
                 .push(answer.parse().map_err(|why| anyhow!("{why}"))?),
-            Self::File(_) => args.file = Some(answer),
+            Self::File(_) => args.source.file = Some(answer),
             Self::Profiles(..) => args
-                .environment
+                .variables
+                .plain
                 .push(("COMPOSE_PROFILES".to_owned(), answer)),
             Self::Site(..) => {
                 let (service, port) = answer
                     .rsplit_once(':')
                     .map_or((None, &*answer), |(service, port)| (Some(service), port));
-                args.port = Some(port.parse().context("the port must be a number")?);
-                args.service = service.map(str::to_owned).or_else(|| args.service.take());
+                args.settings.port = Some(port.parse().context("the port must be a number")?);
+                args.settings.service = service
+                    .map(str::to_owned)
+                    .or_else(|| args.settings.service.take());
             }
-            Self::Variable { name, .. } if is_secret && !answer.is_empty() => {
-                args.secrets.push((name.clone(), SecretText::new(&answer)))
-            }
-            Self::Variable { name, .. } => args.environment.push((name.clone(), answer)),
+            Self::Variable { name, .. } if is_secret && !answer.is_empty() => args
+                .variables
+                .secrets
+                .push((name.clone(), SecretText::new(&answer))),
+            Self::Variable { name, .. } => args.variables.plain.push((name.clone(), answer)),
             Self::EnvFile(_) => {}
         }
-        Ok(true)
+        Ok(())
     }
 }
 
@@ -167,7 +177,7 @@ fn explained_variable(name: &str, is_required: bool) -> (String, String) {
 pub(crate) fn resolve(
     missing: &[MissingAnswer],
     console: &dyn Console,
-    args: &mut AppAddition,
+    args: &mut AddOptions,
 ) -> Result<()> {
     if let Some(first) = missing.first()
         && first.ask(console, args)?

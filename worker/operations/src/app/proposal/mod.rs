@@ -1,4 +1,4 @@
-//! Reads an application's files, and completes the options of `app add` with what they tell.
+//! Reads an application's files, and completes its description with what they tell.
 
 mod addresses;
 mod database;
@@ -20,32 +20,29 @@ mod storage;
 mod values;
 mod variables;
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
 
-use super::options::AppAddition;
-use super::compose::secrets::StackSecrets;
+use super::description::AppDescription;
+use super::source::dockerfile::BuildStage;
 use super::source::given::AppSource;
 use database::ProposedDatabase;
 use frameworks::Topic;
 use missing::MissingAnswer;
-pub(crate) use project::{AppProject, ProjectEnv};
-pub(crate) use proposed::{AppProposal, ClusterTraits, FurtherSite};
+pub(super) use project::{AppProject, ProjectEnv};
+use project_service::ProjectService;
+pub(super) use proposed::{AppProposal, ClusterTraits};
 
-/// Also returns the application's Compose file and env files, with the proposed edits.
-pub(crate) fn make(
+/// Completes a new application. Returns its Compose file and env files, with the proposed edits.
+pub(super) fn make(
+    proposal: &mut AppProposal,
     source: &AppSource,
-    args: &AppAddition,
-    secrets: StackSecrets,
     cluster: &ClusterTraits,
-) -> Result<(AppProposal, AppProject)> {
-    let mut proposal = AppProposal {
-        args: args.clone(),
-        secrets,
-        ..AppProposal::default()
-    };
+) -> Result<AppProject> {
     let scheme = if cluster.has_tls { "https" } else { "http" };
     proposal.url = format!("{scheme}://{}", proposal.host());
-    if args.hosts.is_empty() {
+    if proposal.app.site.hosts.is_empty() {
         proposal.missing.push(MissingAnswer::Host);
     }
     if source.is_tied {
@@ -53,28 +50,61 @@ pub(crate) fn make(
             .missing
             .push(MissingAnswer::File(source.candidates.clone()));
     }
-    let mut project = AppProject::open(source, &mut proposal)?;
+    let mut project = AppProject::open(source, proposal)?;
     proposal.file.clone_from(&project.shown);
     if project.compose.services().is_empty() {
-        return Ok((proposal, project));
+        return Ok(project);
     }
-    let application = services::choose(source, &mut project, &mut proposal)?;
-    given_secrets::trace(&project, &application.name, &mut proposal);
-    variables::complete(&mut project, &application, &mut proposal)?;
-    settings::pass_dotenv(&mut project, &application, &mut proposal)?;
-    let server = database::propose(&project, &application, cluster, &mut proposal);
-    let has_sqlite = storage::propose(&project, &application, server, &mut proposal);
+    let application = services::choose(source, &mut project, proposal)?;
+    given_secrets::trace(&project, &application.name, proposal);
+    variables::complete(&mut project, &application, proposal)?;
+    settings::pass_dotenv(&mut project, &application, proposal)?;
+    let former = project.environment(&application.keys);
+    database::connect_redis(&former, proposal);
+    let server = database::propose(&project, &application, cluster, proposal)?;
+    let has_sqlite = storage::propose(&project, &application, server, proposal);
     let is_empty = has_sqlite || server == ProposedDatabase::Empty;
-    migration::propose(&project, &application, is_empty, &mut proposal);
-    if proposal.args.guesses {
-        services::await_backends(&mut project, &proposal)?;
-        settings::propose(&project, &application, &mut proposal);
+    migration::propose(&project, &application, is_empty, proposal);
+    if proposal.app.guesses {
+        services::await_backends(&mut project, proposal)?;
+        settings::propose(&project, &application, proposal);
     }
-    let of_variables = doubts::warnings(&proposal.doubts, &proposal.target);
+    let of_variables = doubts::warnings(&proposal.doubts, |name| proposal.target_for(name));
     proposal.warnings.extend(of_variables);
-    health::propose(&project, &application, &mut proposal);
+    health::propose(&project, &application, proposal);
     for fact in application.code.all(Topic::Warning) {
         proposal.warn(&format!("{{}} {}.", fact.value), [&fact.file]);
     }
-    Ok((proposal, project))
+    Ok(project)
+}
+
+/// Completes what the options add to `old`, from the sources of its stack and by the rules of `make`.
+/// `former` has the addresses that new servers replace. Returns the image, if those sources are known.
+pub(super) fn amend(
+    proposal: &mut AppProposal,
+    source: &AppSource,
+    old: &AppDescription,
+    former: &BTreeMap<String, String>,
+) -> Result<Option<BuildStage>> {
+    let (project, main) = (AppProject::open(source, proposal)?, old.main_service());
+    let application = ProjectService::read(
+        source,
+        &project,
+        main.to_owned(),
+        project.compose.service(main)?,
+    )?;
+    // The stack's files have been read as they are, without samples.
+    proposal.app.guesses = true;
+    services::find_targets(&project, proposal);
+    if old.redis.is_none() {
+        database::connect_redis(former, proposal);
+    }
+    if old.database.is_none() && proposal.app.database.is_some() {
+        database::describe(&project, &application, former, "--database", proposal);
+        if old.migration.is_none() {
+            migration::propose(&project, &application, true, proposal);
+        }
+    }
+    storage::amend(&project, &application, old, proposal)?;
+    Ok(application.is_built.then_some(application.stage))
 }

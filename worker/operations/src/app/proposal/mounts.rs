@@ -2,12 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::{Result, ensure};
+
 use super::frameworks::code;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
-use crate::app::compose::file::items;
+use crate::app::compose::mounts::WrittenMount;
 use crate::app::names::file_name;
-use crate::app::words::{find_all, has_word, is_match};
+use crate::app::words::{has_word, is_match};
 
 pub(super) const CODE: &str =
     r"\.(cs|css|exs?|go|html|java|[cm]?[jt]sx?|kt|php|prisma|py|rb|rs|sql)$";
@@ -22,21 +24,17 @@ pub(super) fn mounted(
     service: &ProjectService,
     proposal: &AppProposal,
 ) -> Vec<(String, PathBuf)> {
-    let compose = &project.compose;
-    let written = items(&service.keys, "volumes").iter().filter_map(|item| {
-        let long = compose
-            .field(item, "source")
-            .zip(compose.field(item, "target"));
-        long.or_else(|| {
-            // A mount of the sources is removed.
-            let pattern = r"^((?:[^.]|\.\.?/[^:.]|\.\w)[^:]*):([^:]+)";
-            let short = find_all(pattern, &compose.value(item)?, "$1:$2").pop()?;
-            let (source, target) = short.split_once(':')?;
-            Some((source.to_owned(), target.to_owned()))
-        })
-    });
-    let given = proposal.args.volumes.iter().cloned();
-    let given = given.filter(|_| proposal.application.contains(&service.name));
+    let written = WrittenMount::all(&project.compose).into_iter();
+    // A mount of the sources is removed.
+    let written = written
+        .filter(|it| it.service == service.name && !is_match(r"\A\.\.?(/\.\.?)*/?\z", &it.source));
+    let written = written.map(|mount| (mount.source, mount.target));
+    let given = proposal
+        .app
+        .volumes
+        .iter()
+        .map(|it| (it.source.clone(), it.path.clone()));
+    let given = given.filter(|_| proposal.app.services.contains(&service.name));
     let declared = service.stage.volumes.iter().filter(|_| !project.is_compose);
     let declared = declared.map(|path| (String::new(), path.clone()));
     let all = written.chain(given).chain(declared);
@@ -56,10 +54,37 @@ pub(super) fn warn_of_hidden_code(
             || is_match(BUILT, &shown);
         if has_code && !source.starts_with(['.', '/']) {
             let words = "The volume at {} keeps the first image's files, and hides those of later releases. In stacks/{}/compose.yaml, mount only folders with data. A proxy that serves these files needs them in its own image.";
-            let stack = proposal.secrets.stack.clone();
+            let stack = proposal.app.name.clone();
             proposal.warn(words, [&*shown, &stack]);
         }
     }
+}
+
+/// Refuses a new volume over the folder that a running application starts from, and warns of one over
+/// other files of its build. Files such as `.gitkeep` do not count.
+pub(super) fn review_hidden_files(
+    service: &ProjectService,
+    path: &str,
+    proposal: &mut AppProposal,
+) -> Result<()> {
+    let (stage, folder) = (&service.stage, Path::new(path));
+    let workdir = stage
+        .workdir
+        .iter()
+        .filter(|_| service.is_copied_into(folder));
+    ensure!(
+        !workdir
+            .chain(&stage.context_at)
+            .any(|it| it.starts_with(folder)),
+        "a volume at {path} would hide the code of later releases: give a folder that has only data"
+    );
+    let mut files = service.files_in(folder);
+    if service.is_copied_into(folder) || files.any(|it| !file_name(Path::new(it)).starts_with('.'))
+    {
+        let words = "The build puts files into {}, and the volume hides those of every later release. If they are code, mount a folder that has only data.";
+        proposal.warn(words, [path]);
+    }
+    Ok(())
 }
 
 /// A mounted folder that does not exist starts empty, although the owner was to fill it from a sample.

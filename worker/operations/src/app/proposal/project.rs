@@ -9,12 +9,12 @@ use windlass_model::yaml::Written;
 
 use super::AppProposal;
 use super::missing::MissingAnswer;
-use crate::app::compose::file::{ComposeFile, EnvironmentEntry, items, leaves, literal, short_or};
 use crate::app::compose::env_file::EnvFile;
+use crate::app::compose::file::{ComposeFile, EnvironmentEntry, items, leaves, literal};
+use crate::app::names::{file_name, folder_of};
 use crate::app::source::folder::is_tracked;
-use crate::app::names::{file_name, folder_of, normalized};
-use crate::app::source::paths;
 use crate::app::source::given::{AppRecipe, AppSource};
+use crate::app::source::paths;
 use crate::app::words::{find, has_word};
 use crate::setup::yaml_edit::scalar;
 
@@ -68,7 +68,14 @@ pub(super) fn sample_of(path: &Path) -> Option<PathBuf> {
 impl AppProject {
     pub(super) fn open(source: &AppSource, proposal: &mut AppProposal) -> Result<Self> {
         let single = |origin: String| {
-            let name = scalar(proposal.args.service.as_deref().unwrap_or("web"));
+            let name = scalar(
+                proposal
+                    .options
+                    .settings
+                    .service
+                    .as_deref()
+                    .unwrap_or("web"),
+            );
             ComposeFile::parse(
                 "the options",
                 format!("services: {{ {name}: {{ {origin} }} }}\n"),
@@ -108,7 +115,7 @@ impl AppProject {
             shown,
         };
         // A file that was written for Windlass means what it says.
-        proposal.args.guesses &= ["x-database", "x-secrets", "x-node"]
+        proposal.app.guesses &= ["x-database", "x-secrets", "x-node"]
             .iter()
             .all(|key| project.compose.tree.get(key).is_none());
         if project.is_compose {
@@ -127,7 +134,8 @@ impl AppProject {
             self.read_env_file(dotenv, true, source, proposal)?;
         }
         for (_, service) in self.compose.services() {
-            for (path, is_required) in self.env_files_of(&service) {
+            for entry in self.compose.env_files(&service) {
+                let (path, is_required) = (PathBuf::from(entry.path), entry.is_required);
                 if !self.read_env_file(&path, is_required, source, proposal)? && is_required {
                     if self.given.is_empty() {
                         proposal
@@ -172,7 +180,7 @@ impl AppProject {
             .get(within)
             .is_some_and(|env| !env.shown.is_empty());
         let path = self.dir.join(within);
-        let sample = || sample_of(&path).filter(|_| takes_sample && proposal.args.guesses);
+        let sample = || sample_of(&path).filter(|_| takes_sample && proposal.app.guesses);
         let found = Some(path.clone())
             .filter(|path| path.is_file())
             .or_else(sample);
@@ -224,28 +232,11 @@ impl AppProject {
         self.compose.variables.extend(self.given.clone());
     }
 
-    /// Each with whether it is required.
-    pub(super) fn env_files_of(&self, service: &Written) -> Vec<(PathBuf, bool)> {
-        let files = items(service, "env_file").iter().filter_map(|item| {
-            let path = self
-                .compose
-                .value(short_or(item, "path")?)
-                .filter(|path| !path.starts_with(['/', '~']))?;
-            Some((
-                normalized(Path::new(&path)),
-                self.compose
-                    .field(item, "required")
-                    .is_none_or(|it| it != "false"),
-            ))
-        });
-        files.collect()
-    }
-
     /// The variables that a service gets from these files, in Compose's syntax.
     pub(super) fn written_environment(&self, service: &Written) -> BTreeMap<String, String> {
         let mut all = BTreeMap::new();
-        for (path, _) in self.env_files_of(service) {
-            let env = self.env_files.get(&path).into_iter();
+        for entry in self.compose.env_files(service) {
+            let env = self.env_files.get(Path::new(&entry.path)).into_iter();
             all.extend(env.flat_map(|env| env.file.assignments().cloned()));
         }
         for entry in EnvironmentEntry::all(service) {
@@ -346,23 +337,24 @@ fn for_production(profiles: &str) -> String {
 }
 
 fn given(proposal: &AppProposal) -> Result<BTreeMap<String, String>> {
-    let args = &proposal.args;
-    let file = args.env_file.as_deref().map(paths::read_env).transpose()?;
+    let (options, app) = (&proposal.options, &proposal.app);
+    let file = options
+        .env_file
+        .as_deref()
+        .map(paths::read_env)
+        .transpose()?;
     let mut given = file.unwrap_or_default().values();
-    let secrets = args
+    let secrets = options
+        .variables
         .secrets
         .iter()
-        .map(|(name, _)| name)
-        .chain(args.generated.iter().map(|(name, _)| name));
-    let url = args.database.map(|_| "DATABASE_URL".to_owned());
-    let redis = args.redis.as_ref().map(|_| "REDIS_URL".to_owned());
-    given.extend(
-        secrets
-            .chain(&args.database_password)
-            .chain(&url)
-            .chain(&redis)
-            .map(|name| (name.clone(), UNKNOWN.to_owned())),
-    );
-    given.extend(args.environment.iter().cloned());
+        .map(|(name, _)| name.as_str());
+    let hidden = secrets
+        .chain(options.generated.iter().map(|it| it.name.as_str()))
+        .chain(options.settings.database_password.as_deref())
+        .chain(app.database.as_ref().map(|_| "DATABASE_URL"))
+        .chain(app.redis.as_ref().map(|_| "REDIS_URL"));
+    given.extend(hidden.map(|name| (name.to_owned(), UNKNOWN.to_owned())));
+    given.extend(options.variables.plain.iter().cloned());
     Ok(given)
 }

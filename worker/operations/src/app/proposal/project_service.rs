@@ -3,16 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use windlass_model::collect::prefer;
 use windlass_model::yaml::Written;
 
 use super::AppProject;
 use super::frameworks::{CodeFacts, code};
-use crate::app::compose::file::{context, leaves, prefer};
+use crate::app::compose::file::{context, leaves};
+use crate::app::image::{is_companion, is_tool};
+use crate::app::names::{file_name, normalized};
 use crate::app::source::dockerfile;
 use crate::app::source::dockerfile::BuildStage;
 use crate::app::source::folder::{listed, read_text};
-use crate::app::image::{is_companion, is_tool};
-use crate::app::names::{file_name, normalized};
 use crate::app::source::given::AppSource;
 
 /// A service, with what its Dockerfile and its sources tell.
@@ -64,11 +65,8 @@ impl ProjectService {
             keys,
         };
         if let Some(build) = builder.get("build") {
-            let dir = project.dir.join(
-                context(&builder)
-                    .and_then(|node| compose.value(node))
-                    .unwrap_or_default(),
-            );
+            let context = context(&builder).and_then(|node| compose.value(node));
+            let dir = source.context_folder(&project.dir, &context.unwrap_or_default());
             let (file, target) = (
                 dir.join(compose.dockerfile(&builder)),
                 compose.field(build, "target"),

@@ -1,23 +1,15 @@
 //! What is proposed for an application.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 
 use windlass_model::finding::Finding;
 use windlass_report::report::message::Text;
 
 use super::doubts::VariableDoubt;
 use super::missing::MissingAnswer;
-use crate::app::options::AppAddition;
 use crate::app::compose::secrets::StackSecrets;
-
-pub(crate) struct FurtherSite {
-    /// The service and the container's port.
-    pub(crate) target: (String, u16),
-    /// What precedes the main site's host, such as `api.`.
-    pub(crate) subdomain: String,
-    pub(crate) path: Option<String>,
-}
+use crate::app::description::AppDescription;
+use crate::app::options::AddOptions;
 
 /// What a proposal must know about the cluster.
 pub(crate) struct ClusterTraits {
@@ -27,32 +19,16 @@ pub(crate) struct ClusterTraits {
 
 #[derive(Default)]
 pub(crate) struct AppProposal {
-    /// The owner's options, and the guesses that an option could have given.
-    pub(crate) args: AppAddition,
+    pub(crate) options: AddOptions,
+    /// What the options say, and what is guessed beyond them.
+    pub(crate) app: AppDescription,
     pub(crate) secrets: StackSecrets,
-    /// The service and the container's port.
-    pub(crate) site: (String, u16),
-    pub(crate) further_sites: Vec<FurtherSite>,
-    /// The services that run the application's image, the main one first.
-    pub(crate) application: Vec<String>,
-    /// Empty for 200 alone.
-    pub(crate) healthy_statuses: &'static [u16],
-    /// Further variables for the application, in Compose's syntax.
-    pub(crate) settings: BTreeMap<String, String>,
     /// The variables and literal values that `--generate` and `--secret` replace in every service.
     pub(crate) replaced: BTreeSet<(String, String)>,
-    /// Those of them that have the value of another service's variable, each with that one's name.
+    /// The variables among them that have the value of another service's variable, each with that one's name.
     pub(crate) same_key: BTreeMap<String, String>,
-    /// The settings that describe the database, with `{name}`, `{password}` and `{url}` in their values.
-    pub(crate) database_settings: BTreeMap<String, String>,
-    pub(crate) database_scheme: Option<String>,
-    pub(crate) further_databases: Vec<String>,
-    pub(crate) is_database_guessed: bool,
-    /// The container's folders that get a volume by an option or a guess, each with its row's value and source.
-    pub(crate) kept_folders: BTreeMap<String, (String, String)>,
-    /// The container's folders with uploads, and those with database files.
-    pub(crate) uploads: Vec<PathBuf>,
-    pub(crate) database_folders: Vec<PathBuf>,
+    /// The value and source in the table, for each folder that an option or a guess gives a volume.
+    pub(crate) volume_rows: BTreeMap<String, [String; 2]>,
     /// The Dockerfile's `ARG`s. `None` if the image is pulled.
     pub(crate) arguments: Option<BTreeSet<String>>,
     /// The Compose file, Dockerfile or image.
@@ -65,17 +41,37 @@ pub(crate) struct AppProposal {
     pub(super) doubts: BTreeMap<VariableDoubt, BTreeSet<String>>,
     /// What `app env` and `app set` need to find the application: its name, and perhaps its service.
     pub(super) target: String,
+    /// The same for each variable that only other services get.
+    pub(super) other_targets: BTreeMap<String, String>,
     /// The site's address, without a slash at its end.
     pub(super) url: String,
 }
 
 impl AppProposal {
-    /// Stands in for the host while that is missing.
+    pub(crate) fn new(options: &AddOptions, app: AppDescription, secrets: StackSecrets) -> Self {
+        Self {
+            options: options.clone(),
+            app,
+            secrets,
+            ..Self::default()
+        }
+    }
+
+    /// The main host, or an example while that is missing.
     pub(super) fn host(&self) -> &str {
-        self.args
+        self.app
+            .site
             .hosts
             .first()
-            .map_or("example.org", |host| host.as_str())
+            .map_or("example.org", String::as_str)
+    }
+
+    /// What `app env` needs to find the services that get this variable.
+    pub(super) fn target_for(&self, variable: &str) -> String {
+        self.other_targets
+            .get(variable)
+            .unwrap_or(&self.target)
+            .clone()
     }
 
     pub(super) fn row(&mut self, subject: &str, value: impl Into<String>, source: &str) {

@@ -3,19 +3,20 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
-use windlass_model::model::compose_syntax::{ImageName, unportable};
+use windlass_model::collect::prefer;
+use windlass_model::model::compose_syntax::{ImageName, unportable, variables_in};
 
 use super::frameworks::code;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal, further_sites, mounts, site_port};
-use crate::app::compose::file::{dependencies, items, prefer};
+use crate::app::compose::file::{dependencies, flow, items};
+use crate::app::compose::ports;
+use crate::app::image::{is_backend, is_background, is_companion, is_proxy};
 use crate::app::source::folder::{listed, read_text};
-use crate::app::image::{is_background, is_backend, is_companion, is_proxy};
+use crate::app::source::given::AppSource;
 use crate::app::source::locate::DEVELOPMENT;
 use crate::app::source::paths;
 use crate::app::source::paths::PathUse;
-use crate::app::compose::ports;
-use crate::app::source::given::AppSource;
 use crate::app::words::is_match;
 use crate::shell_word::quoted;
 
@@ -37,7 +38,7 @@ pub(super) fn choose(
         .map(|view| (view.name.clone(), view.base.clone()))
         .collect();
     let mut routes = String::new();
-    if proposal.args.guesses {
+    if proposal.app.guesses {
         routes = remove_proxy(project, &mut views, proposal)?;
         for view in views
             .iter()
@@ -68,7 +69,7 @@ fn main_service(
     proposal: &mut AppProposal,
 ) -> Result<ProjectService> {
     let mut ranked = Vec::from_iter(&views);
-    if let Some(name) = &proposal.args.service {
+    if let Some(name) = &proposal.options.settings.service {
         // The option also names a proxy that serves the site in front of the application.
         let is_front =
             |view: &ProjectService| view.name == *name && !view.is_built && is_proxy(&view.base);
@@ -80,33 +81,33 @@ fn main_service(
         !is_companion(&view.base) && !view.is_tool()
     });
     prefer(&mut ranked, |view| view.is_built);
-    prefer(&mut ranked, |view| view.name == proposal.site.0);
+    prefer(&mut ranked, |view| view.name == proposal.app.site.service);
     prefer(&mut ranked, |view| !is_background(&view.name));
     let main = ranked.first().with_context(|| {
         format!(
             "{} has no service {}",
             project.compose.path,
-            proposal.args.service.as_deref().unwrap_or_default()
+            proposal
+                .options
+                .settings
+                .service
+                .as_deref()
+                .unwrap_or_default()
         )
     })?;
     let (name, identity) = (main.name.clone(), main.identity.clone());
     views.retain(|view| view.identity == identity);
     views.sort_by_key(|view| view.name != name);
-    proposal.application = views.iter().map(|view| view.name.clone()).collect();
+    proposal.app.services = views.iter().map(|view| view.name.clone()).collect();
     let main = views.swap_remove(0);
-    proposal.target = match project.compose.application(None) {
-        Ok(services) if services.iter().any(|(other, _)| *other == name) => {
-            proposal.secrets.stack.clone()
-        }
-        _ => format!("{} --service {}", proposal.secrets.stack, quoted(&name)),
-    };
+    find_targets(project, proposal);
     proposal.arguments = main.is_built.then(|| main.stage.arguments.clone());
     let origin = if main.is_built {
         "built".to_owned()
     } else {
         format!("pulls {}", ImageName::parse(&main.base).base)
     };
-    let services = format!("{} ({origin})", proposal.application.join(", "));
+    let services = format!("{} ({origin})", proposal.app.services.join(", "));
     proposal.rows.insert(
         0,
         ["application".to_owned(), services, project.shown.clone()],
@@ -119,15 +120,50 @@ fn main_service(
     Ok(main)
 }
 
+/// Finds what the printed commands need to address the application, and its other services' variables.
+pub(super) fn find_targets(project: &AppProject, proposal: &mut AppProposal) {
+    let (app, mut own) = (&proposal.app, Vec::new());
+    let with_service = |name: &str| format!("{} --service {}", app.name, quoted(name));
+    let default = project.compose.application(None).unwrap_or_default();
+    proposal.target = match default.iter().any(|(name, _)| name == app.main_service()) {
+        true => app.name.clone(),
+        false => with_service(app.main_service()),
+    };
+    for (service, keys) in project.compose.services() {
+        let variables = project.written_environment(&keys);
+        let texts = variables
+            .values()
+            .cloned()
+            .chain([flow(&keys)])
+            .collect::<Vec<_>>();
+        let used = texts
+            .iter()
+            .flat_map(|text| variables_in(text))
+            .map(str::to_owned);
+        for name in variables.keys().cloned().chain(used) {
+            match app.services.contains(&service) {
+                true => own.push(name),
+                false => {
+                    _ = proposal
+                        .other_targets
+                        .entry(name)
+                        .or_insert_with(|| with_service(&service))
+                }
+            }
+        }
+    }
+    proposal.other_targets.retain(|name, _| !own.contains(name));
+}
+
 /// Compose starts all services at once, but a stack one at a time.
 pub(super) fn await_backends(project: &mut AppProject, proposal: &AppProposal) -> Result<()> {
     for backend in project.backends.clone().keys() {
-        for name in proposal.application.iter().filter(|name| *name != backend) {
+        for name in proposal.app.services.iter().filter(|name| *name != backend) {
             let keys = project.compose.service(name)?;
             let is_used = project
                 .environment(&keys)
                 .values()
-                .chain(proposal.settings.values())
+                .chain(proposal.app.variables.values())
                 .any(|value| value.split([':', '/', '@']).any(|part| part == backend));
             let is_independent = dependencies(&project.compose.service(backend)?).is_empty();
             if is_used
@@ -169,7 +205,7 @@ fn check_build(view: &ProjectService, proposal: &mut AppProposal) -> Result<()> 
     if let Some(path) = view
         .stage
         .lacks(&view.files)
-        .filter(|path| proposal.args.guesses && !is_empty(path))
+        .filter(|path| proposal.app.guesses && !is_empty(path))
     {
         let why = match view.dir.join(path).exists() {
             true => "Git ignores: commit it, or make it in the Dockerfile",
@@ -196,7 +232,7 @@ fn remove_proxy(
             entry.service == name && (entry.target == 443 || entry.host() == Some(443))
         })
     };
-    let is_named = |name: &String| proposal.args.service.as_ref() == Some(name);
+    let is_named = |name: &String| proposal.options.settings.service.as_ref() == Some(name);
     let Some(proxy) = views
         .iter()
         .find(|view| is_proxy(&view.base) && has_https(&view.name) && !is_named(&view.name))
@@ -270,14 +306,15 @@ fn remove_alternatives(
     views: &mut Vec<ProjectService>,
     proposal: &mut AppProposal,
 ) -> Result<()> {
-    let (published, (site, port)) = (ports::entries(&project.compose), proposal.site.clone());
+    let published = ports::entries(&project.compose);
+    let (site, port) = (proposal.app.site.service.clone(), proposal.app.site.port);
     let host_of = |name: &str| {
         published
             .iter()
             .find(|entry| entry.service == name && entry.target == port)?
             .host()
     };
-    let taken = host_of(&site).filter(|_| proposal.args.guesses);
+    let taken = host_of(&site).filter(|_| proposal.app.guesses);
     for view in views.extract_if(.., |view| {
         taken.is_some()
             && view.name != site

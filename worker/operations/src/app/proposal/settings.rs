@@ -7,16 +7,16 @@ use anyhow::Result;
 use windlass_model::model::compose_syntax::is_password;
 use windlass_report::report::message::Text;
 
-use super::{addresses, AppProject, AppProposal, values};
 use super::addresses::{CACHES, StackHosts, host_in, is_for_cache};
 use super::doubts::VariableDoubt;
 use super::frameworks::{CodeFacts, Topic};
 use super::project::sample_of;
 use super::project_service::ProjectService;
 use super::variables::{ValueOrigin, ValueReview};
+use super::{AppProject, AppProposal, addresses, values};
 use crate::app::compose::file::literal;
-use crate::app::source::folder::{docker_ignore, is_tracked, read_text};
 use crate::app::names::file_name;
+use crate::app::source::folder::{docker_ignore, is_tracked, read_text};
 use crate::app::source::paths;
 use crate::app::words::{find, find_all, has_word, is_match};
 
@@ -28,12 +28,9 @@ pub(super) fn received(
     project: &AppProject,
     application: &ProjectService,
 ) -> BTreeMap<String, String> {
-    let stage = &application.stage;
-    let mut all = stage.variables.clone();
+    let mut all = application.stage.environment();
     // An image's secret is a stand-in for its build.
-    all.retain(|name, value| {
-        stage.environment.contains(name) && !is_password(name, value) && !value.contains('$')
-    });
+    all.retain(|name, value| !is_password(name, value) && !value.contains('$'));
     all.extend(
         project
             .compose
@@ -82,10 +79,8 @@ fn secrets_in_image(
             add(&name, &value, file_name(&path));
         }
     }
-    for (name, value) in &stage.variables {
-        if stage.environment.contains(name) {
-            add(name, value, &application.dockerfile);
-        }
+    for (name, value) in &stage.environment() {
+        add(name, value, &application.dockerfile);
     }
     all
 }
@@ -144,7 +139,10 @@ pub(super) fn propose(
         {
             if received.insert(name.to_owned()) {
                 let value = value.replace("{url}", &proposal.url);
-                proposal.settings.insert(name.to_owned(), literal(&value));
+                proposal
+                    .app
+                    .variables
+                    .insert(name.to_owned(), literal(&value));
                 proposal.row(name, value, &fact.file);
             }
         }
@@ -168,7 +166,7 @@ pub(super) fn propose(
                 file,
             )
         {
-            review.proposal.settings.insert(name.clone(), value);
+            review.proposal.app.variables.insert(name.clone(), value);
             received.insert(name.clone());
         }
     }
@@ -206,7 +204,8 @@ fn review_empty_keys(
                 let new = review.better(name, "", ValueOrigin::Published, &application.dockerfile);
                 review
                     .proposal
-                    .settings
+                    .app
+                    .variables
                     .extend(new.map(|new| (name.clone(), new)));
             }
             // The key comes from another variable, which the owner left empty.
@@ -243,7 +242,7 @@ fn offer_redis(
     received: &BTreeMap<String, String>,
     proposal: &mut AppProposal,
 ) {
-    if proposal.args.redis.is_some() {
+    if proposal.app.redis.is_some() {
         return proposal.row("Redis", "the service redis, in REDIS_URL", "the options");
     }
     let hosts = StackHosts::of(project, proposal);
@@ -285,13 +284,7 @@ fn provided(
     proposal: &AppProposal,
 ) -> BTreeSet<String> {
     let mut received = BTreeSet::from_iter(received(project, application).into_keys());
-    received.extend(
-        proposal
-            .database_settings
-            .keys()
-            .chain(proposal.settings.keys())
-            .cloned(),
-    );
+    received.extend(proposal.app.variables.keys().cloned());
     // Rails then has the key in its credentials.
     received.extend(
         received
@@ -318,8 +311,8 @@ pub(super) fn pass_dotenv(
     let services = project.compose.services();
     let is_passed = services
         .iter()
-        .flat_map(|(_, keys)| project.env_files_of(keys))
-        .any(|(path, _)| path == Path::new(".env"));
+        .flat_map(|(_, keys)| project.compose.env_files(keys))
+        .any(|entry| entry.path == ".env");
     let Some(dotenv) = project
         .env_files
         .get(Path::new(".env"))
@@ -341,8 +334,8 @@ pub(super) fn pass_dotenv(
             .0
             .excludes(".env");
     let names = Text::list(unused, 5).plain();
-    if is_copied && proposal.args.guesses {
-        for service in &proposal.application {
+    if is_copied && proposal.app.guesses {
+        for service in &proposal.app.services {
             project.compose.prepend(service, "env_file", ".env")?;
         }
         proposal.row("env_file", format!("passes {names}"), ".env");

@@ -1,15 +1,16 @@
 //! Finds the port that the site leads to.
 
 use anyhow::{Result, bail};
+use windlass_model::collect::prefer;
 
 use super::frameworks::Topic;
 use super::missing::MissingAnswer;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
-use crate::app::compose::file::{dependencies, items, prefer};
-use crate::app::source::dockerfile::tcp_port;
-use crate::app::image::{is_background, is_backend, is_companion, is_proxy};
+use crate::app::compose::file::{dependencies, items};
 use crate::app::compose::ports;
+use crate::app::compose::ports::tcp_port;
+use crate::app::image::{is_backend, is_background, is_companion, is_proxy};
 use crate::app::words::{find, has_word};
 
 const NOT_HTTP: [u16; 16] = [
@@ -161,7 +162,8 @@ pub(super) fn choose(
     routes: &str,
     proposal: &mut AppProposal,
 ) -> Result<()> {
-    let (named, wanted) = (proposal.args.service.clone(), proposal.args.port);
+    let settings = &proposal.options.settings;
+    let (named, wanted) = (settings.service.clone(), settings.port);
     let is_named = |it: &Candidate<'_>| named.as_ref() == Some(&it.service.name);
     let has_application = views
         .iter()
@@ -202,17 +204,14 @@ pub(super) fn choose(
     prefer(&mut found, is_named);
     narrow(project, routes, &mut found);
     if found.len() != 1 {
-        proposal.missing.push(MissingAnswer::Site(
-            found
-                .iter()
-                .map(|it| (it.service.name.clone(), it.port))
-                .collect(),
-            project.shown.clone(),
-        ));
+        let choices = found.iter().map(|it| (it.service.name.clone(), it.port));
+        let question = MissingAnswer::Site(choices.collect(), project.shown.clone());
+        proposal.missing.push(question);
     }
     if let Some(first) = found.first() {
         let (service, port, source) = (first.service, &first.port, &first.source);
-        proposal.site = (service.name.clone(), *port);
+        proposal.app.site.service.clone_from(&service.name);
+        proposal.app.site.port = *port;
         proposal.row(
             "port",
             format!("{port} of {}", service.name),

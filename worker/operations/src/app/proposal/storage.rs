@@ -3,12 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use anyhow::Result;
+
 use super::database::ProposedDatabase;
 use super::frameworks::{CodeFact, Topic};
-use super::{mounts, AppProject, AppProposal, migration, settings};
 use super::mounts::CODE;
 use super::project_service::ProjectService;
+use super::{AppProject, AppProposal, migration, mounts, settings};
+use crate::app::description::AppDescription;
 use crate::app::names::{file_name, folder_of, label, normalized};
+use crate::app::options::AppVolume;
 use crate::app::words::{find, is_match};
 
 /// A variable's value that names a database file. The group is its path.
@@ -24,38 +28,91 @@ pub(super) fn propose(
 ) -> bool {
     mounts::warn_of_hidden_code(project, application, proposal);
     mounts::warn_of_missing_configuration(project, application, proposal);
-    for (name, path) in std::mem::take(&mut proposal.args.volumes) {
-        let is_usable = name.starts_with('.')
-            || !application.is_built
-            || application.is_copied_into(Path::new(&path))
-            || mounts::is_writable(project, application, Path::new(&path));
-        let (source, value) = match is_usable {
-            true => (name, path.clone()),
-            false => (
-                format!("./volumes/{name}"),
-                format!("{path} (a data folder)"),
-            ),
+    for volume in &mut proposal.app.volumes {
+        let value = match prefer_data_folder(project, application, volume) {
+            true => format!("{} (a data folder)", volume.path),
+            false => volume.path.clone(),
         };
-        let row = (value, "--volume".to_owned());
-        proposal.kept_folders.insert(path.clone(), row);
-        proposal.args.volumes.push((source, path));
+        let row = [value, "--volume".to_owned()];
+        proposal.volume_rows.insert(volume.path.clone(), row);
     }
     let is_kept = server == ProposedDatabase::None && keep_sqlite(project, application, proposal);
-    if proposal.args.guesses {
+    if proposal.app.guesses {
         for fact in application.code.all(Topic::Uploads) {
             let folder = keep(project, application, fact, proposal);
-            proposal.uploads.extend(folder);
+            proposal.app.upload_folders.extend(folder);
+        }
+    }
+    for path in application
+        .stage
+        .volumes
+        .iter()
+        .filter(|_| !project.is_compose)
+    {
+        let (path, volumes) = (
+            path.trim_end_matches('/').to_owned(),
+            &mut proposal.app.volumes,
+        );
+        if path != "/tmp" && volumes.iter().all(|volume| volume.path != path) {
+            let source = label(&path).map(|name| name.to_string());
+            volumes.extend(source.map(|source| AppVolume { source, path }));
         }
     }
     is_kept
 }
 
-/// For an application without a database server. Returns whether it has an SQLite file that is kept.
-fn keep_sqlite(
+/// Completes the volumes that options add to `old`, and guesses no others.
+pub(super) fn amend(
     project: &AppProject,
     application: &ProjectService,
+    old: &AppDescription,
     proposal: &mut AppProposal,
+) -> Result<()> {
+    let mut volumes = proposal.app.volumes.clone();
+    for volume in volumes.iter_mut().filter(|it| !old.volumes.contains(it)) {
+        if old.volumes.iter().all(|it| it.path != volume.path) {
+            prefer_data_folder(project, application, volume);
+        }
+        mounts::review_hidden_files(application, &volume.path, proposal)?;
+    }
+    let app = &mut proposal.app;
+    app.volumes = volumes;
+    let uploads = application.code.all(Topic::Uploads);
+    app.upload_folders
+        .extend(uploads.filter_map(|fact| located(application, fact)));
+    let sqlite = sqlite(project, application).filter(|_| app.database.is_none());
+    let folder = sqlite.map(|fact| located(application, &fact).unwrap_or_else(|| "/".into()));
+    app.database_folders.extend(folder);
+    Ok(())
+}
+
+/// Makes a data folder of a volume that the container's user could not write to, and returns whether it has.
+fn prefer_data_folder(
+    project: &AppProject,
+    service: &ProjectService,
+    volume: &mut AppVolume,
 ) -> bool {
+    let path = Path::new(&volume.path);
+    // Only the Compose file can tell of a pulled image's user.
+    let is_needed = (service.is_built || service.keys.get("user").is_some())
+        && !volume.source.starts_with('.')
+        && !service.is_copied_into(path)
+        && !mounts::is_writable(project, service, path);
+    if is_needed {
+        volume.source.insert_str(0, "./volumes/");
+    }
+    is_needed
+}
+
+/// The container's folder that a fact tells of.
+fn located(application: &ProjectService, fact: &CodeFact) -> Option<PathBuf> {
+    let home = application.home().filter(|_| !fact.value.is_empty());
+    let home = home.or_else(|| fact.value.starts_with('/').then(PathBuf::new));
+    Some(normalized(&home?.join(&fact.value)))
+}
+
+/// The folder of an SQLite file that a variable, the command or the code names.
+fn sqlite(project: &AppProject, application: &ProjectService) -> Option<CodeFact> {
     let received = settings::received(project, application);
     let words = application.stage.command.split(' ');
     let arguments = words.map(|word| (&application.dockerfile, word));
@@ -68,14 +125,20 @@ fn keep_sqlite(
             file: name.clone(),
         })
     });
-    let fact = named
-        .as_ref()
-        .or_else(|| application.code.first(Topic::Sqlite));
-    let Some(fact) = fact.filter(|_| proposal.args.guesses) else {
+    named.or_else(|| application.code.first(Topic::Sqlite).cloned())
+}
+
+/// Gives an application without a database server a volume for its SQLite file. Returns whether it has one.
+fn keep_sqlite(
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
+) -> bool {
+    let Some(fact) = &sqlite(project, application).filter(|_| proposal.app.guesses) else {
         proposal.not_found("database", "--database KIND");
-        if proposal.args.guesses
+        if proposal.app.guesses
             && application.is_built
-            && !proposal.args.wants_no_database
+            && proposal.options.settings.database.is_none()
             && application.code.first(Topic::Database).is_none()
             && mounts::mounted(project, application, proposal).is_empty()
             && let Some(folder) = migration::migration_files(application)
@@ -88,11 +151,16 @@ fn keep_sqlite(
     };
     proposal.row("database", "SQLite", &fact.file);
     let Some(folder) = keep(project, application, fact, proposal) else {
-        proposal.database_folders.push("/".into());
+        proposal.app.database_folders.push("/".into());
         return false;
     };
-    point_to_sqlite(application, &folder, &received, proposal);
-    proposal.database_folders.push(folder);
+    point_to_sqlite(
+        application,
+        &folder,
+        &settings::received(project, application),
+        proposal,
+    );
+    proposal.app.database_folders.push(folder);
     true
 }
 
@@ -109,7 +177,10 @@ fn point_to_sqlite(
             .split_once('=')
             .filter(|(name, _)| !received.contains_key(*name))
         {
-            proposal.settings.insert(name.to_owned(), value.to_owned());
+            proposal
+                .app
+                .variables
+                .insert(name.to_owned(), value.to_owned());
             proposal.row(name, value, &fact.file);
         }
     }
@@ -129,9 +200,7 @@ fn keep(
         Topic::Sqlite => "an SQLite database",
         _ => "a folder of uploads",
     };
-    let home = application.home().filter(|_| !fact.value.is_empty());
-    let home = home.or_else(|| fact.value.starts_with('/').then(PathBuf::new));
-    let Some(folder) = home.map(|home| normalized(&home.join(&fact.value))) else {
+    let Some(folder) = located(application, fact) else {
         if mounted.is_empty() {
             let words = "{} tells of {}, but not where the container has it. Keep its folder with `windlass app set {} --volume NAME:PATH`.";
             proposal.warn(words, [fact.file.as_str(), what, &target]);
@@ -181,10 +250,10 @@ fn add_volume(
     let declared = project.compose.section("volumes");
     let is_taken = declared.iter().any(|(other, _)| *other == name)
         || proposal
-            .args
+            .app
             .volumes
             .iter()
-            .any(|(other, _)| *other == name);
+            .any(|other| other.source == name);
     // A data folder goes to the container's user.
     let source = match !is_taken && mounts::is_writable(project, application, folder) {
         true => name,
@@ -195,8 +264,8 @@ fn add_volume(
         _ => "uploads",
     };
     let path = folder.display().to_string();
-    let row = (format!("{path} ({contents})"), fact.file.clone());
-    proposal.kept_folders.insert(path.clone(), row);
-    proposal.args.volumes.push((source, path));
+    let row = [format!("{path} ({contents})"), fact.file.clone()];
+    proposal.volume_rows.insert(path.clone(), row);
+    proposal.app.volumes.push(AppVolume { source, path });
     Some(())
 }

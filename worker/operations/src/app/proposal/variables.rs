@@ -12,8 +12,8 @@ use super::frameworks::Topic;
 use super::missing::MissingAnswer;
 use super::project::unset;
 use super::project_service::ProjectService;
-use super::{values, AppProject, AppProposal};
 use super::values::VariableRole;
+use super::{AppProject, AppProposal, values};
 use crate::app::compose::file::{EnvironmentEntry, flow, literal};
 use crate::app::compose::ports;
 use crate::app::compose::secrets::has_token;
@@ -56,7 +56,7 @@ pub(super) fn complete(
     application: &ProjectService,
     proposal: &mut AppProposal,
 ) -> Result<()> {
-    if !proposal.args.guesses {
+    if !proposal.app.guesses {
         return Ok(());
     }
     let mut review = ValueReview::new(project, application, proposal);
@@ -154,8 +154,7 @@ fn fill_unset(project: &mut AppProject, review: &mut ValueReview<'_>) {
                 "DB DATABASE NAME USER USERNAME",
                 name.rsplit('_').next().unwrap_or_default(),
             );
-        match value
-            .or_else(|| is_database_name.then(|| review.proposal.secrets.stack.replace('-', "_")))
+        match value.or_else(|| is_database_name.then(|| review.proposal.app.name.replace('-', "_")))
         {
             Some(value) => project.dotenv().set(&name, &value),
             None if default.is_none() => review
@@ -243,7 +242,7 @@ impl<'a> ValueReview<'a> {
             .any(|fact| fact.value == name)
         {
             true => VariableRole::OwnKey,
-            false => values::role(name, &self.proposal.secrets.stack),
+            false => values::role(name, &self.proposal.app.name),
         }
     }
 
@@ -319,11 +318,11 @@ impl<'a> ValueReview<'a> {
             self.proposal.doubt(VariableDoubt::Published, name);
         } else if is_own && is_set && is_match(values::WEAK, value) && !value.starts_with('/') {
             let words = "{} in {} is easy to guess. For a new value, run `windlass app env {} --secret {}`.";
-            let target = self.proposal.target.clone();
+            let target = self.proposal.target_for(name);
             self.proposal.warn(words, [name, file, &target, name]);
         } else if value.is_empty() && name.contains("SUPERUSER") {
             let words = "{} in {} is empty, so nobody may be able to log in. Run `windlass app env {} --secret {}`, and set the user's name too.";
-            let target = self.proposal.target.clone();
+            let target = self.proposal.target_for(name);
             self.proposal.warn(words, [name, file, &target, name]);
         }
         None
@@ -430,10 +429,11 @@ impl<'a> ValueReview<'a> {
         // The container's own health check uses the last two.
         let hosts = self
             .proposal
-            .args
+            .app
+            .site
             .hosts
             .iter()
-            .map(|host| host.as_str().trim_start_matches('*'))
+            .map(|host| host.trim_start_matches('*'))
             .chain(["localhost", "127.0.0.1"]);
         literal(&Vec::from_iter(hosts).join(if separator.is_empty() {
             " "
@@ -461,13 +461,13 @@ impl<'a> ValueReview<'a> {
         let subject = name
             .strip_suffix("_URL")
             .map_or_else(|| name.to_owned(), |start| format!("{start}_PASSWORD"));
-        let kept = self.former_secret(name, &subject);
-        let is_new = kept.is_none();
+        let former = self.former_secret(name, &subject);
+        let is_new = former.is_none();
         let secrets = &mut self.proposal.secrets;
         // Laravel's key and those of AES must have 32 characters, unless they are hexadecimal.
         let is_long = is_match(r"\A[0-9a-f]{64}\z", old)
             || role == VariableRole::OwnKey && name != "APP_KEY" && !name.contains("ENCRYPTION");
-        let value = match &kept {
+        let value = match &former {
             Some(secret) => format!("the existing secret {secret}"),
             None if old.is_empty() => "generated".to_owned(),
             None if !is_password(name, "text") => "with a generated password".to_owned(),
@@ -476,7 +476,7 @@ impl<'a> ValueReview<'a> {
         let secret = self
             .replaced
             .entry((role, identity))
-            .or_insert_with(|| kept.unwrap_or_else(|| secrets.generate(&subject, is_long)))
+            .or_insert_with(|| former.unwrap_or_else(|| secrets.generate(&subject, is_long)))
             .clone();
         self.proposal.row(name, value, file);
         if is_new {
@@ -500,7 +500,7 @@ impl<'a> ValueReview<'a> {
         let last = found.pop()?;
         if !found.is_empty() {
             let words = "{} gets the secret {}, but there is also {}. If your data needs that value, run `windlass app env {} --secret {}`.";
-            let (others, target) = (found.join(", "), self.proposal.target.clone());
+            let (others, target) = (found.join(", "), self.proposal.target_for(name));
             self.proposal
                 .warn(words, [name, &last, &others, &target, name]);
         }
@@ -508,7 +508,7 @@ impl<'a> ValueReview<'a> {
     }
 
     fn explain_generated(&mut self, name: &str, old: &str, secret: &str) {
-        let target = self.proposal.target.clone();
+        let target = self.proposal.target_for(name);
         let words = match self.role(name) {
             VariableRole::Login => {
                 let words = "To log in, read the new {} with `windlass secret edit {}`.";
@@ -545,10 +545,10 @@ fn exchanged(project: &AppProject) -> BTreeSet<String> {
 fn local_ports(project: &AppProject, proposal: &AppProposal) -> Vec<u16> {
     let entries = ports::entries(&project.compose)
         .into_iter()
-        .filter(|entry| entry.service == proposal.site.0);
+        .filter(|entry| entry.service == proposal.app.site.service);
     entries
-        .filter(|entry| entry.target == proposal.site.1)
+        .filter(|entry| entry.target == proposal.app.site.port)
         .filter_map(|entry| entry.host())
-        .chain([proposal.site.1])
+        .chain([proposal.app.site.port])
         .collect()
 }

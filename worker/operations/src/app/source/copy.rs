@@ -10,13 +10,15 @@ use windlass_model::finding::Finding;
 use windlass_model::snapshot::MAX_TOTAL_BYTES;
 use windlass_report::report::message::Text;
 
-use crate::app::compose::file::{ComposeFile, context};
-use super::folder::{TOO_LARGE, docker_ignore, ignored, is_credential, is_public_env_file, is_tracked, listed, read};
+use super::folder::{
+    TOO_LARGE, docker_ignore, ignored, is_credential, is_public_env_file, is_tracked, listed, read,
+};
 use super::git_context::GitContext;
 use super::stored;
 use super::stored::BuildSources;
+use crate::app::compose::file::{ComposeFile, context};
 use crate::setup::change::RepoChange;
-use crate::setup::yaml_edit;
+use crate::setup::placement;
 
 /// They would change how the cluster's repository stores the copy.
 const OF_GIT: [&str; 3] = [".git", ".gitattributes", ".gitmodules"];
@@ -34,14 +36,7 @@ pub(crate) enum SourceStorage {
 
 impl SourceStorage {
     pub(crate) fn of(cluster: &Path, change: &RepoChange) -> Self {
-        let kind = change
-            .text("components/stacks/kinds/stacks.json")
-            .unwrap_or_default();
-        let features = yaml_edit::get(&kind, &["features"]).unwrap_or_default();
-        match features
-            .as_array()
-            .is_some_and(|all| all.contains(&"stored_sources".into()))
-        {
+        match placement::has_feature(change, "stored_sources") {
             true => Self::Stored(cluster.to_owned()),
             false => Self::Unsupported,
         }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use windlass_model::model::compose_syntax::{ImageName, expanded, instructions};
 
+use crate::app::compose::ports::tcp_port;
 use crate::app::names::normalized;
 
 /// Systems and languages, whose own command is a shell or a prompt.
@@ -15,7 +16,7 @@ const WITHOUT_SERVER: &str = "almalinux alpine busybox centos debian eclipse-tem
 pub(crate) struct BuildStage {
     /// The image that it descends from.
     pub(crate) base: String,
-    /// Of `ARG` and `ENV`.
+    /// The variables of `ARG` and `ENV`.
     pub(crate) variables: BTreeMap<String, String>,
     /// The names of `ENV`.
     pub(crate) environment: BTreeSet<String>,
@@ -91,6 +92,13 @@ pub(crate) fn read(dockerfile: &str, target: Option<&str>) -> BuildStage {
 }
 
 impl BuildStage {
+    /// The variables that its containers get.
+    pub(crate) fn environment(&self) -> BTreeMap<String, String> {
+        let mut all = self.variables.clone();
+        all.retain(|name, _| self.environment.contains(name));
+        all
+    }
+
     fn copy(&mut self, sources: &[&str], to: &str, is_plain: bool) {
         for source in sources.iter().filter(|source| !source.contains([':', '<'])) {
             let path = normalized(&Path::new("/").join(source));
@@ -171,10 +179,6 @@ impl BuildStage {
         };
         self.copied.iter().find(|path| !is_there(path))
     }
-}
-
-pub(crate) fn tcp_port(text: &str) -> Option<u16> {
-    text.trim_end_matches("/tcp").parse().ok()
 }
 
 #[cfg(test)]

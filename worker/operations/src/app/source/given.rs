@@ -3,18 +3,21 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use windlass_model::model::compose_syntax::ImageName;
+use windlass_model::model::compose_syntax::{ImageName, STORED_TREE};
 use windlass_model::model::names::Label;
+use windlass_model::model::stack::Stack;
 
 use super::git_context::GitContext;
-use super::{locate, stored};
 use super::locate::{DEPLOYMENT_FOLDERS, FileSearch};
-use crate::app::names::{file_name, folder_of, is_dockerfile, is_yaml, label, normalized, relative};
-use crate::app::options::AppAddition;
+use super::{locate, stored};
+use crate::BuiltInFiles;
+use crate::app::image;
+use crate::app::names::{
+    file_name, folder_of, is_dockerfile, is_yaml, label, normalized, relative,
+};
+use crate::app::options::AddOptions;
 use crate::app::proposal::frameworks;
 use crate::app::words::has_word;
-use crate::app::image;
-use crate::BuiltInFiles;
 
 pub(crate) enum AppRecipe {
     Compose(PathBuf),
@@ -35,6 +38,8 @@ pub(crate) struct AppSource {
     pub(crate) candidates: Vec<String>,
     /// Whether that choice was arbitrary.
     pub(crate) is_tied: bool,
+    /// Whether `root` has the stored sources of a stack's build.
+    is_unpacked: bool,
 }
 
 /// Puts an example or a Git URL's commit into `scratch`. Returns the path to read, unless it is an image.
@@ -86,10 +91,48 @@ impl AppSource {
             remote: None,
             candidates: Vec::new(),
             is_tied: false,
+            is_unpacked: false,
         }
     }
 
-    pub(crate) fn at(path: &Path, remote: Option<GitContext>, args: &AppAddition) -> Result<Self> {
+    /// A stack of the cluster. The sources that this stores for the service go into `scratch`, if the
+    /// checkout has them.
+    pub(crate) fn of_stack(
+        cluster: &Path,
+        stack: &Stack,
+        service: &str,
+        scratch: &Path,
+    ) -> Result<Self> {
+        let file = cluster.canonicalize()?.join(&stack.file);
+        let build = stack
+            .services
+            .get(service)
+            .and_then(|it| stack.build_of(it));
+        let tree = build.and_then(|it| it.settings.git.as_ref()?.url.strip_prefix(STORED_TREE));
+        let is_unpacked = tree.is_some_and(|tree| stored::unpack(cluster, tree, scratch).is_ok());
+        let home = folder_of(&file).to_owned();
+        Ok(Self {
+            root: if is_unpacked {
+                scratch.canonicalize()?
+            } else {
+                home.clone()
+            },
+            recipe: AppRecipe::Compose(file),
+            home,
+            is_unpacked,
+            ..Self::of_image("")
+        })
+    }
+
+    /// The folder of a build context that a Compose file in `dir` names.
+    pub(crate) fn context_folder(&self, dir: &Path, context: &str) -> PathBuf {
+        match GitContext::parse(context).filter(|_| self.is_unpacked) {
+            Some(stored) => self.root.join(stored.folder),
+            None => dir.join(context),
+        }
+    }
+
+    pub(crate) fn at(path: &Path, remote: Option<GitContext>, args: &AddOptions) -> Result<Self> {
         let dir = if path.is_dir() { path } else { folder_of(path) }.canonicalize()?;
         let top = stored::root_of(&dir);
         let home = outside_deployment_folders(&dir, top.as_deref());
@@ -98,7 +141,7 @@ impl AppSource {
             is_url: remote.is_some(),
             has_options: args.describes_application(),
         };
-        let (candidates, is_tied) = match &args.file {
+        let (candidates, is_tied) = match &args.source.file {
             Some(_) if !path.is_dir() => {
                 bail!("with --file, give the folder instead of {}", path.display())
             }
@@ -116,23 +159,24 @@ impl AppSource {
         let file = normalized(&dir.join(chosen));
         ensure!(file.is_file(), "{} has no {chosen}", path.display());
         let root = top.unwrap_or_else(|| home.to_owned());
-        let recipe = if is_dockerfile(file_name(&file)) || args.file.is_some() && !is_yaml(chosen) {
-            let context = context_of(&file, &dir, &root, args)?;
-            AppRecipe::Dockerfile {
-                file: relative(&file, &context),
-                context,
-            }
-        } else {
-            ensure!(
-                args.context.is_none(),
-                "--context needs a Dockerfile: name it with --file"
-            );
-            AppRecipe::Compose(if path.is_dir() {
-                path.join(chosen)
+        let recipe =
+            if is_dockerfile(file_name(&file)) || args.source.file.is_some() && !is_yaml(chosen) {
+                let context = context_of(&file, &dir, &root, args)?;
+                AppRecipe::Dockerfile {
+                    file: relative(&file, &context),
+                    context,
+                }
             } else {
-                path.to_owned()
-            })
-        };
+                ensure!(
+                    args.source.context.is_none(),
+                    "--context needs a Dockerfile: name it with --file"
+                );
+                AppRecipe::Compose(if path.is_dir() {
+                    path.join(chosen)
+                } else {
+                    path.to_owned()
+                })
+            };
         Ok(Self {
             recipe,
             name: label(file_name(home)),
@@ -141,6 +185,7 @@ impl AppSource {
             remote,
             candidates,
             is_tied,
+            is_unpacked: false,
         })
     }
 
@@ -167,11 +212,11 @@ impl AppSource {
 }
 
 /// The context of a Dockerfile. `dir` is the folder that was given.
-fn context_of(file: &Path, dir: &Path, root: &Path, args: &AppAddition) -> Result<PathBuf> {
+fn context_of(file: &Path, dir: &Path, root: &Path, args: &AddOptions) -> Result<PathBuf> {
     let is_own_project =
         frameworks::is_project(folder_of(file)) && folder_of(file).starts_with(dir);
-    let given = Some(dir).filter(|_| args.file.is_some() && !is_own_project);
-    let context = match &args.context {
+    let given = Some(dir).filter(|_| args.source.file.is_some() && !is_own_project);
+    let context = match &args.source.context {
         Some(context) => dir
             .join(context)
             .canonicalize()

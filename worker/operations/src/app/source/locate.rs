@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use windlass_model::model::compose_syntax::COMPOSE_FILES;
 use windlass_model::yaml::Written;
 
-use crate::app::compose::file::{items, leaves};
 use super::folder::{listed, read_text};
+use super::{dockerfile, paths};
+use crate::app::compose::file::{items, leaves};
 use crate::app::image::{is_backend, is_companion, is_tool};
 use crate::app::names::{file_name, folder_of, is_dockerfile, is_yaml};
 use crate::app::words::{has_word, is_match};
-use super::{dockerfile, paths};
 
 const NOT_FOR_PRODUCTION: &str = "ci cypress debug dev devcontainer development docs e2e fixtures github local \
                                   modules override playwright staging test testing tests vendor";

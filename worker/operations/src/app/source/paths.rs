@@ -7,11 +7,14 @@ use anyhow::{Context as _, Result};
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, variables_in};
 use windlass_model::yaml::Written;
 
-use crate::app::compose::file::{ComposeFile, EnvironmentEntry, context, items, leaves, literal, short_or};
 use super::copy::FolderCopy;
-use crate::app::compose::env_file::EnvFile;
 use super::folder::{has_tracked_files, read_text};
 use super::git_context::GitContext;
+use crate::app::compose::env_file::EnvFile;
+use crate::app::compose::file::{
+    ComposeFile, EnvironmentEntry, context, flow, items, leaves, list, literal, short_or,
+};
+use crate::app::compose::variables::bare_arguments;
 use crate::app::image::is_backend;
 use crate::app::names::{file_name, folder_of, is_yaml};
 
@@ -74,17 +77,6 @@ pub(crate) fn variables(compose: &ComposeFile, dotenv: &EnvFile) -> BTreeSet<Str
     names.extend(bare_arguments(compose));
     names.insert("COMPOSE_PROFILES".to_owned());
     names
-}
-
-/// Build arguments without a value, which take that of the variable.
-pub(crate) fn bare_arguments(compose: &ComposeFile) -> Vec<String> {
-    let services = compose.section("services");
-    let builds = services.iter().filter_map(|(_, keys)| keys.get("build"));
-    builds
-        .flat_map(|build| EnvironmentEntry::under(build, "args"))
-        .filter(|entry| entry.value.is_none())
-        .map(|entry| entry.name.to_owned())
-        .collect()
 }
 
 pub(crate) fn read_env(path: &Path) -> Result<EnvFile> {
@@ -300,4 +292,42 @@ impl UsedPath {
         }
         .with_context(|| compose.place(&self.node))
     }
+}
+
+/// The new texts of the paths that have another place in the stack.
+pub(crate) fn moved(used: &[UsedPath]) -> impl Iterator<Item = (Written, String)> {
+    used.iter()
+        .filter(|path| !path.node.is_map() && path.usage != PathUse::Sources)
+        .filter_map(|path| Some((path.node.clone(), path.rewritten.clone()?)))
+}
+
+pub(crate) fn unmount(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
+    let service = compose.service(&path.user)?;
+    let others = items(&service, "volumes")
+        .iter()
+        .filter(|item| short_or(item, "source").and_then(|node| node.text()) != path.node.text());
+    compose.set(&path.user, "volumes", &list(others.map(flow)))
+}
+
+/// Beside `build`, `image` names the result, which other services may use. No registry has it.
+pub(crate) fn build_here(compose: &mut ComposeFile, path: &UsedPath) -> Result<()> {
+    if path.node.is_map() {
+        compose.set_in_build(&path.user, "context", format!("./{}", path.to))?;
+    }
+    let service = compose.service(&path.user)?;
+    let (Some(image), Some(build)) = (service.get("image"), service.get("build")) else {
+        return Ok(());
+    };
+    for (name, other) in compose.services() {
+        if other
+            .get("image")
+            .is_some_and(|other| other.text() == image.text())
+        {
+            compose.set(&name, "pull_policy", "build")?;
+            if other.get("build").is_none() {
+                compose.set(&name, "build", &flow(build))?;
+            }
+        }
+    }
+    Ok(())
 }

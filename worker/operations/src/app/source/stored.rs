@@ -13,14 +13,15 @@ use git2::{Index, IndexEntry, IndexTime, Oid, Repository};
 use windlass_adapters::git::stored_sources::{MOST_BYTES, MOST_FILES};
 use windlass_model::model::DockerIgnore;
 use windlass_model::model::compose_syntax::STORED_TREE;
+use windlass_model::snapshot::MAX_FILE_BYTES;
 use windlass_report::report::message::Text;
 
+use super::dockerfile;
 use super::folder::{docker_ignore, is_credential, is_public_env_file, listed, read_text};
 use super::git_context::GitContext;
-use crate::app::names::{file_name, is_yaml, normalized};
-use crate::app::words::is_match;
-use super::dockerfile;
 use crate::app::image;
+use crate::app::names::{file_name, folder_of, is_yaml, normalized};
+use crate::app::words::is_match;
 use crate::setup::{git, source_branch};
 use crate::shell_word::quoted;
 
@@ -373,6 +374,30 @@ fn index_entry(path: &Path, mode: u32, id: Oid) -> IndexEntry {
         flags_extended: 0,
         path: path.as_os_str().as_bytes().to_vec(),
     }
+}
+
+/// Makes `to` a checkout of a stored tree, for reading. It gets no links, and large files stay empty.
+pub(crate) fn unpack(cluster: &Path, tree: &str, to: &Path) -> Result<()> {
+    let repository = Repository::discover(cluster)?;
+    let mut index = Repository::init(to)?.index()?;
+    index.read_tree(
+        &repository
+            .find_object(Oid::from_str(tree)?, None)?
+            .peel_to_tree()?,
+    )?;
+    index.write()?;
+    for entry in index.iter().filter(|it| [FILE, PROGRAM].contains(&it.mode)) {
+        let path = normalized(&to.join(OsStr::from_bytes(&entry.path)));
+        ensure!(
+            path.starts_with(to),
+            "{tree} has a path that leads out of it"
+        );
+        fs::create_dir_all(folder_of(&path))?;
+        let blob = repository.find_blob(entry.id)?;
+        let is_small = blob.size() as u64 <= MAX_FILE_BYTES;
+        fs::write(path, if is_small { blob.content() } else { &[] })?;
+    }
+    Ok(())
 }
 
 /// Keeps `git gc` from deleting the trees before they are pushed.

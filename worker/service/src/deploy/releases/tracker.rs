@@ -17,13 +17,14 @@ use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::Observed;
 use windlass_engine::plan::Plan;
 use windlass_engine::releases::{
-    AppChange, PlannedTurns, ReleaseState, RollCause, RollChoice, TrialVerdict,
+    AppChange, PlannedTurns, ReleaseState, RollCause, RollChoice, TrialVerdict, failure_index,
 };
 use windlass_model::ids::{ClusterName, Digest, NodeName};
 use windlass_model::model::{Model, ModelStacksExt as _};
 
 use super::reading::ReleaseReading;
 use super::seen::{RollStamp, SeenReleases};
+use super::summaries::summarize;
 use crate::deploy::fleet::Fleet;
 use crate::pipeline::branch::Pipeline;
 use crate::roll::cluster_survey::{SurveyCache, SurveyCacheExt as _};
@@ -199,9 +200,7 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
 
 /// The report of the roll that a change has failed in. `reports`: the newest first.
 pub(crate) fn report_of<'r>(change: &AppChange, reports: &'r [Report]) -> Option<&'r Report> {
-    let failures = || reports.iter().filter(|it| it.outcome.failure().is_some());
-    let own = failures().find(|report| report.bundle == change.bundle);
-    own.or_else(|| failures().find(|report| report.commit == change.commit()))
+    reports.get(failure_index(change, &summarize(reports))?)
 }
 
 pub(crate) fn cause_of(event: &Event) -> RollCause {

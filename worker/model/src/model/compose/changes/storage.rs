@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::deployed::Deployed;
 use crate::model::compose::mounts::{DATA, is_system_path};
-use crate::model::compose::stack::{DatabaseEngine, Mount, Service, Storage};
+use crate::model::compose::stack::{DatabaseEngine, Mount, NETWORK_FILE_SYSTEMS, Service, Storage};
 
 /// Storage that outlives a container.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,34 +7,24 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::model::compose_syntax::ImageName;
-use windlass_model::model::compose_syntax::{COMPOSE_FILES, expanded, variables_in};
-use windlass_model::model::{self, Model};
-use windlass_model::yaml::Written;
+use windlass_model::model::{self, Model, ModelStacksExt as _};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use super::advice::git_in;
-use crate::app::compose::file::{ComposeFile, context, is_built, literal};
-use crate::app::source::copy::{FolderCopy, SourceStorage};
-use crate::app::compose::env_file::EnvFile;
-use crate::app::source::git_context::GitContext;
-use crate::app::options::AppRelease;
-use crate::app::source::stored;
-use crate::app::image;
-use crate::setup::{placement, source_branch};
+use super::own_checkout::git_in;
 use super::summary;
+use crate::app::compose::file::{context, is_built, literal};
+use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::image;
+use crate::app::options::AppRelease;
+use crate::app::source::copy::{FolderCopy, SourceStorage};
+use crate::app::source::git_context::GitContext;
+use crate::app::source::stored;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
+use crate::setup::source_branch;
 use crate::shell_word::quoted;
 use crate::{pull, remote_worker};
-
-pub(crate) struct ReleasedStack {
-    pub(crate) folder: String,
-    pub(crate) compose: ComposeFile,
-    pub(crate) dotenv: EnvFile,
-    /// Whether the released commit has another Compose file than the stack took over.
-    needs_sync: bool,
-}
 
 pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
     let mut change = RepoChange::open(session)?;
@@ -45,7 +35,7 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
         change.refuse_uncommitted_in(&[&stack.folder])?;
     }
     let (before, mut copy) = (model::load_partly(change.snapshot()), FolderCopy::default());
-    if args.pin || stack.source("repository").is_some() {
+    if args.pin || stack.compose.source("repository").is_some() {
         copy.storage = SourceStorage::of(session.repo(), &change);
     }
     copy.exclude(session.repo());
@@ -101,42 +91,21 @@ fn sync_step(args: &AppRelease) -> Step {
     Step::new("Its Compose file has changed. Review and take over the changes:").command(command)
 }
 
-/// Of the services whose image changes, without those that only work in the background.
+/// The interruptions of the services whose image changes, unless they only work in the background.
 fn interruptions(before: &Model, change: &RepoChange, name: &str) -> Result<Vec<Text>> {
-    let after = change.model()?;
-    let (old, new) = (
-        placement::stack(before, name),
-        placement::stack(&after, name),
-    );
-    Ok(summary::interruptions(new, |service| {
-        old["services"][service]["image"] != new["services"][service]["image"]
-            && !image::is_background(service)
-    }))
+    let (after, old) = (change.model()?, before.stack(name));
+    let new = after.stack(name).into_iter();
+    let sentences = new.flat_map(|new| {
+        summary::interruptions(new, |service| {
+            let former = old.and_then(|old| old.services.get(service.name.as_str()));
+            former.is_none_or(|it| it.image != service.image)
+                && !image::is_background(&service.name)
+        })
+    });
+    Ok(sentences.collect())
 }
 
 impl ReleasedStack {
-    pub(crate) fn open(change: &RepoChange, name: &str) -> Result<Self> {
-        let folder = format!("stacks/{name}");
-        let mut files = COMPOSE_FILES.iter().map(|file| format!("{folder}/{file}"));
-        let file = files.find(|file| change.has(file));
-        let file = file.with_context(|| format!("there is no application {name} in stacks/"))?;
-        let mut compose = ComposeFile::parse(&file, change.text(&file)?)?;
-        let path = format!("{folder}/.env");
-        let dotenv = EnvFile::parse(&path, &change.text(&path).unwrap_or_default())?;
-        compose.variables = dotenv.values();
-        Ok(Self {
-            folder,
-            compose,
-            dotenv,
-            needs_sync: false,
-        })
-    }
-
-    /// A key of `x-source`.
-    pub(crate) fn source(&self, key: &str) -> Option<String> {
-        self.compose.field(self.compose.tree.get("x-source")?, key)
-    }
-
     /// Returns the version for the commit's subject.
     fn release(
         &mut self,
@@ -157,8 +126,9 @@ impl ReleasedStack {
             return self.copy_sources(session, change, path, service, copy);
         }
         let given = GitContext::parse(&args.version);
-        let has_commits =
-            is_stored || args.pin || service.is_none() && self.source("repository").is_some();
+        let has_commits = is_stored
+            || args.pin
+            || service.is_none() && self.compose.source("repository").is_some();
         if !has_commits || given.is_none() && args.version.contains(':') {
             return self.set_version(change, args);
         }
@@ -219,8 +189,7 @@ impl ReleasedStack {
         let mut changes = Vec::new();
         for node in nodes.filter(|_| new != old) {
             if let Some((variable, value)) = self.through_variable(node, &new) {
-                self.dotenv.set(&variable, &value);
-                change.put(&format!("{}/.env", self.folder), self.dotenv.text());
+                self.set_variable(change, &variable, &value);
             } else {
                 changes.push((node.clone(), literal(&new)));
             }
@@ -228,17 +197,6 @@ impl ReleasedStack {
         self.compose.replace(changes)?;
         change.put(&self.compose.path, &self.compose.text);
         Ok(shown)
-    }
-
-    /// The assignment in `.env` that turns a value such as `shop:${TAG}` into `new`.
-    pub(crate) fn through_variable(&self, node: &Written, new: &str) -> Option<(String, String)> {
-        let (text, mut variables) = (node.text()?, self.compose.variables.clone());
-        let variable = variables_in(text).last()?.to_owned();
-        variables.insert(variable.clone(), "\0".to_owned());
-        let pattern = expanded(text, &variables)?;
-        let (before, after) = pattern.split_once('\0')?;
-        let value = new.strip_prefix(before)?.strip_suffix(after)?;
-        Some((variable, literal(value)))
     }
 }
 

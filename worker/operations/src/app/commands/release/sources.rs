@@ -7,15 +7,15 @@ use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, unportable};
 use windlass_model::yaml::Written;
 
-use super::ReleasedStack;
 use crate::app::compose::file::ComposeFile;
+use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::names::{file_name, folder_of, is_dockerfile};
 use crate::app::source::copy::FolderCopy;
 use crate::app::source::folder::read_text;
 use crate::app::source::git_context::GitContext;
-use crate::app::names::{file_name, folder_of, is_dockerfile};
-use crate::app::source::{paths, provenance, stored};
 use crate::app::source::paths::{PathUse, UsedPath};
 use crate::app::source::stored::BuildSources;
+use crate::app::source::{paths, provenance, stored};
 use crate::checkout::Checkout;
 use crate::remote_worker;
 use crate::setup::change::RepoChange;
@@ -41,12 +41,9 @@ impl ReleasedStack {
             .collect()
     }
 
-    pub(crate) fn repository_at(
-        &self,
-        session: &Checkout,
-        revision: &str,
-    ) -> Result<GitContext> {
+    pub(crate) fn repository_at(&self, session: &Checkout, revision: &str) -> Result<GitContext> {
         let url = self
+            .compose
             .source("repository")
             .context("the stack has no `x-source.repository`: give a folder, or URL#BRANCH")?;
         let mut remote = GitContext {
@@ -159,6 +156,7 @@ impl ReleasedStack {
             builds.insert((written, dockerfile), root.join(folder));
         }
         let has_compose_file = self
+            .compose
             .source("file")
             .is_some_and(|file| root.join(file).starts_with(given));
         let is_meant = |key: &(String, String), dir: &Path| {
@@ -215,10 +213,11 @@ impl ReleasedStack {
             change.put(&self.compose.path, &self.compose.text);
         }
         let blob = self
+            .compose
             .source("file")
             .and_then(|file| provenance::blob(&copy.root, &file));
         self.needs_sync = blob
-            .zip(self.source("compose_blob"))
+            .zip(self.compose.source("compose_blob"))
             .is_some_and(|(new, old)| new != old);
         Ok(())
     }
@@ -250,7 +249,7 @@ impl ReleasedStack {
         let present = paths::used(&self.compose, &session.repo().join(&self.folder));
         let root = stored::root_of(dir).map_or_else(|| dir.canonicalize(), Ok)?;
         copy.root.clone_from(&root);
-        let recorded = self.source("file").map(|file| root.join(file));
+        let recorded = self.compose.source("file").map(|file| root.join(file));
         let mut files = [path.to_owned()]
             .into_iter()
             .chain(recorded)

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use windlass_model::model::stack::Stack;
 use windlass_report::report::escape::clean;
 
 use crate::app::compose::document::{flow, pairs};
@@ -14,13 +15,19 @@ const ALWAYS_SHOWN: [&str; 8] = [
 ];
 
 /// The Compose file with the variables of its normal form `stack`, which include those of env files.
-pub(super) fn resolved(file: &Value, stack: &Value) -> Value {
+pub(super) fn resolved(file: &Value, stack: &Stack) -> Value {
     let mut file = file.clone();
     let services = file.get_mut("services").and_then(Value::as_object_mut);
     for (name, service) in services.into_iter().flatten() {
-        let variables = pairs(&stack["services"][name]["environment"]);
-        if let Some(keys) = service.as_object_mut().filter(|_| !variables.is_empty()) {
-            keys.insert("environment".to_owned(), variables.into());
+        let variables = stack.services.get(name).map(|it| &it.environment);
+        if let Some((keys, variables)) = service
+            .as_object_mut()
+            .zip(variables.filter(|it| !it.is_empty()))
+        {
+            let variables = variables
+                .iter()
+                .map(|(name, value)| (name.as_str(), value.as_str()));
+            keys.insert("environment".to_owned(), variables.collect());
         }
     }
     file

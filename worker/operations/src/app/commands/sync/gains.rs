@@ -3,12 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use windlass_model::model::Model;
+use windlass_model::model::stack::{Interpolated, Mount, Service, Stack, Storage};
+use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::escape::clean;
 
-use crate::app::compose::document::{flow, pairs};
-use crate::setup::placement;
 use crate::app::compose::secrets::shown;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,24 +21,22 @@ enum Access {
     Port(String),
     /// A key of the normal form and one of its values, such as `cap_add: NET_ADMIN`.
     Privilege(String),
-    /// The same for a restriction that ends.
+    /// A restriction that ends, in the same form.
     Without(String),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Grant {
     access: Access,
-    /// Such as "read-only"; may be empty.
+    /// How it has access, such as "read-only". It may be empty.
     manner: String,
     /// A service, or its build.
     user: String,
 }
 
-const PRIVILEGES: [&str; 3] = ["cap_add", "group_add", "sysctls"];
-const RESTRICTIONS: [&str; 4] = ["cap_drop", "no_new_privileges", "read_only", "user"];
-
-pub(super) fn text(name: &str, before: &Model, after: &Model) -> String {
-    let [old, new] = [before, after].map(|model| placement::stack(model, name));
+/// `after` has the stack `new`.
+pub(super) fn text(old: &Stack, new: &Stack, after: &Model) -> String {
+    let name = &new.name;
     let mut gained = &grants(new) - &grants(old);
     let own_network = Access::Network(format!("{name}_default"));
     gained.retain(|grant| grant.access != own_network);
@@ -48,9 +44,8 @@ pub(super) fn text(name: &str, before: &Model, after: &Model) -> String {
     if gained.is_empty() {
         return format!("{name} gains no secret, mount or privilege.\n");
     }
-    let stacks = after.definitions.get("stacks").into_iter().flatten();
-    let others = stacks.filter(|(other, _)| other.as_str() != name);
-    let others = Vec::from_iter(others.map(|(other, stack)| (other.as_str(), grants(stack))));
+    let others = after.stacks().filter(|other| other.name != *name);
+    let others = Vec::from_iter(others.map(|other| (other.name.as_str(), grants(other))));
     let mut users: BTreeMap<_, Vec<&str>> = BTreeMap::new();
     for grant in &gained {
         let key = (&grant.access, grant.manner.as_str());
@@ -99,7 +94,7 @@ impl Access {
     }
 }
 
-fn grants(stack: &Value) -> BTreeSet<Grant> {
+fn grants(stack: &Stack) -> BTreeSet<Grant> {
     let mut all = BTreeSet::new();
     let mut add = |user: &str, access: Access, manner: String| {
         let user = user.to_owned();
@@ -109,130 +104,134 @@ fn grants(stack: &Value) -> BTreeSet<Grant> {
             user,
         });
     };
-    for (name, service) in pairs(&stack["services"]) {
-        for access in secrets(stack, &service).chain(of_service(stack, &service)) {
-            add(&name, access, String::new());
+    for (name, service) in &stack.services {
+        for access in secrets(stack, service.texts()).chain(of_service(stack, service)) {
+            add(name, access, String::new());
         }
-        for (access, manner) in items(&service["mounts"]).filter_map(mount) {
-            add(&name, access, manner);
+        for (access, manner) in service.mounts.iter().filter_map(mount) {
+            add(name, access, manner);
         }
     }
-    for (name, build) in pairs(&stack["builds"]) {
-        let network = (build["network"] == "host").then(|| Access::Network("host".to_owned()));
-        for access in secrets(stack, &build["secrets"]).chain(network) {
+    for (name, build) in &stack.builds {
+        let network = build.settings.network.clone().filter(|it| it == "host");
+        for access in
+            secrets(stack, build.settings.secrets.values()).chain(network.map(Access::Network))
+        {
             add(&format!("the build of {name}"), access, String::new());
         }
     }
     all
 }
 
-/// Those that any text within `part` refers to.
-fn secrets(stack: &Value, part: &Value) -> impl Iterator<Item = Access> {
-    let text = part.to_string().replace("$$", "");
-    let names = items(&stack["secrets"]).map(plain);
+/// The secrets that these texts refer to.
+fn secrets<'a>(
+    stack: &Stack,
+    texts: impl Iterator<Item = &'a Interpolated>,
+) -> impl Iterator<Item = Access> {
+    let names = texts.flat_map(Interpolated::references);
     names
-        .filter(move |name| text.contains(&format!("${{{name}}}")))
-        .map(Access::Secret)
+        .filter(|name| stack.secrets.contains(*name))
+        .map(|name| Access::Secret(name.to_owned()))
 }
 
-/// All but its secrets and `mounts`.
-fn of_service(stack: &Value, service: &Value) -> Vec<Access> {
-    let database = stack["database"].as_str().map(str::to_owned);
-    let mut all = Vec::from_iter(database.map(Access::Database));
-    all.extend(items(&service["files"]).map(|file| Access::File(plain(&file["target"]))));
-    all.extend(items(&service["networks"]).map(|it| Access::Network(plain(&it["name"]))));
-    for port in items(&service["ports"]) {
-        let (number, protocol) = (&port["published"], plain(&port["protocol"]));
-        all.push(Access::Port(format!("{number}/{protocol}")));
-    }
-    let mut privileges = settings(service, &PRIVILEGES);
-    let user = service["user"].as_str().unwrap_or_default();
-    if matches!(user.split(':').next(), Some("root" | "0")) {
-        privileges.insert(format!("user: {user}"));
-    }
+/// All that a service can access, except for its secrets and `mounts`.
+fn of_service(stack: &Stack, service: &Service) -> Vec<Access> {
+    let mut all = Vec::from_iter(stack.database.clone().map(Access::Database));
+    all.extend(
+        service
+            .files
+            .iter()
+            .map(|it| Access::File(it.target.clone())),
+    );
+    all.extend(
+        service
+            .networks
+            .iter()
+            .map(|it| Access::Network(it.name.clone())),
+    );
+    let ports = service.ports.iter();
+    all.extend(ports.map(|it| Access::Port(format!("{}/{}", it.published, it.protocol))));
+    let root = service
+        .user
+        .iter()
+        .filter(|it| matches!(it.split(':').next(), Some("root" | "0")));
     // Docker itself connects for these drivers, outside of the container's firewall.
-    let driver = service["logging"]["driver"].as_str();
-    if let Some(driver) = driver.filter(|it| !["json-file", "local", "none"].contains(it)) {
-        privileges.insert(format!("logging.driver: {driver}"));
-    }
-    all.extend(privileges.into_iter().map(Access::Privilege));
+    let driver = service.logging.iter().flat_map(|logging| &logging.driver);
+    let driver = driver.filter(|it| !["json-file", "local", "none"].contains(&it.as_str()));
+    let privileges = (service.cap_add.iter().map(|it| format!("cap_add: {it}")))
+        .chain(
+            service
+                .group_add
+                .iter()
+                .map(|it| format!("group_add: {it}")),
+        )
+        .chain(
+            service
+                .sysctls
+                .iter()
+                .map(|(name, value)| format!("sysctls: {name}={value}")),
+        )
+        .chain(root.map(|it| format!("user: {it}")))
+        .chain(driver.map(|it| format!("logging.driver: {it}")));
+    all.extend(privileges.map(Access::Privilege));
     all
 }
 
 /// A volume's options can make it any folder or device of the node, so they belong to its manner.
-fn mount(mount: &Value) -> Option<(Access, String)> {
-    let source = plain(&mount["source"]);
-    let access = match mount["type"].as_str()? {
-        "bind" => Access::NodePath(source),
-        "shared" => Access::SharedVolume(source),
-        "volume" if !source.is_empty() => Access::Volume(source),
-        _ => return None,
-    };
-    let is_read_only = mount["read_only"] == true;
-    let mode = if is_read_only {
+fn mount(mount: &Mount) -> Option<(Access, String)> {
+    let source = Some(mount.source().to_owned()).filter(|it| !it.is_empty())?;
+    let mode = if mount.is_read_only() {
         "read-only"
     } else {
         "writable"
     };
     let mut manner = vec![mode.to_owned()];
-    manner.extend(settings(mount, &["driver"]));
-    for (key, value) in pairs(&mount["options"]) {
-        let value = plain(&value);
-        let value = if key == "o" {
-            shown(&key, &value)
-        } else {
-            value
-        };
-        manner.push(format!("{key}: {value}"));
-    }
+    let access = match &mount.storage {
+        Storage::Tmpfs { .. } => return None,
+        Storage::Bind { .. } => Access::NodePath(source),
+        Storage::Shared { .. } => Access::SharedVolume(source),
+        Storage::Volume {
+            driver, options, ..
+        } => {
+            manner.extend(driver.iter().map(|it| format!("driver: {it}")));
+            manner.extend(options.iter().map(|(key, value)| match key.as_str() {
+                "o" => format!("o: {}", shown(key, value)),
+                _ => format!("{key}: {value}"),
+            }));
+            Access::Volume(source)
+        }
+    };
     Some((access, manner.join(", ")))
 }
 
 /// The restrictions that a remaining service loses.
-fn lifted(old: &Value, new: &Value) -> Vec<Grant> {
+fn lifted(old: &Stack, new: &Stack) -> Vec<Grant> {
     let mut all = Vec::new();
-    for (name, service) in pairs(&new["services"]) {
-        let lost = &restrictions(&old["services"][&name]) - &restrictions(&service);
-        all.extend(lost.into_iter().map(|setting| Grant {
-            access: Access::Without(setting),
-            manner: String::new(),
-            user: name.clone(),
-        }));
+    for (name, service) in &new.services {
+        let former = old.services.get(name).map(restrictions).unwrap_or_default();
+        all.extend(
+            (&former - &restrictions(service))
+                .into_iter()
+                .map(|setting| Grant {
+                    access: Access::Without(setting),
+                    manner: String::new(),
+                    user: name.clone(),
+                }),
+        );
     }
     all
 }
 
-fn restrictions(service: &Value) -> BTreeSet<String> {
-    let mut all = settings(service, &RESTRICTIONS);
-    let networks = Vec::from_iter(items(&service["networks"]));
-    if !networks.is_empty() && networks.iter().all(|it| it["internal"] == true) {
-        all.insert("internal: true".to_owned());
-    }
-    all
-}
-
-/// Each value of these keys as `KEY: VALUE`, unless it is absent or false.
-fn settings(of: &Value, keys: &[&str]) -> BTreeSet<String> {
-    let mut all = BTreeSet::new();
-    for key in keys {
-        let values = match &of[*key] {
-            Value::Null | Value::Bool(false) => Vec::new(),
-            Value::Array(items) => items.iter().map(plain).collect(),
-            Value::Object(entries) => entries
-                .iter()
-                .map(|(name, value)| format!("{name}={}", plain(value)))
-                .collect(),
-            single => vec![plain(single)],
-        };
-        all.extend(values.iter().map(|value| format!("{key}: {value}")));
-    }
-    all
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
-fn plain(value: &Value) -> String {
-    value.as_str().map_or_else(|| flow(value), str::to_owned)
+fn restrictions(service: &Service) -> BTreeSet<String> {
+    let is_internal = !service.networks.is_empty() && service.networks.iter().all(|it| it.internal);
+    let switches = [
+        ("no_new_privileges", service.no_new_privileges),
+        ("read_only", service.read_only == Some(true)),
+        ("internal", is_internal),
+    ];
+    let switches = switches.into_iter().filter(|(_, is_on)| *is_on);
+    (switches.map(|(key, _)| format!("{key}: true")))
+        .chain(service.cap_drop.iter().map(|it| format!("cap_drop: {it}")))
+        .chain(service.user.iter().map(|it| format!("user: {it}")))
+        .collect()
 }

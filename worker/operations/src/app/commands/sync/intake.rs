@@ -9,13 +9,13 @@ use windlass_model::model::compose_syntax::variables_in;
 
 use super::upstream::UpstreamFile;
 use crate::app::compose::file::is_built;
+use crate::app::compose::secrets::{StackSecrets, is_secret};
+use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::source::copy::{FolderCopy, SourceStorage};
 use crate::app::source::folder::{is_tracked, read_text};
 use crate::app::source::git_context::GitContext;
 use crate::app::source::paths;
 use crate::app::source::paths::{PathUse, UsedPath};
-use crate::app::commands::release::ReleasedStack;
-use crate::app::compose::secrets::{StackSecrets, is_secret};
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit;
 

@@ -4,23 +4,23 @@
 mod difference;
 mod gains;
 mod intake;
-mod merge;
 mod upstream;
 
 use std::collections::BTreeSet;
 
+use crate::app::compose::merge;
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use windlass_model::model::Model;
 use windlass_report::report::message::{Level, Message, Text};
 
-use super::delivery::AppEdit;
-use super::release::ReleasedStack;
-use crate::app::compose::secrets::StackSecrets;
+use super::delivery::{AppEdit, existing};
 use crate::app::compose::document;
-use crate::setup::placement;
+use crate::app::compose::secrets::StackSecrets;
+use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::source::{provenance, stored};
 use crate::setup::change::RepoChange;
+use crate::setup::placement;
 use intake::FileIntake;
 use upstream::UpstreamFile;
 
@@ -35,13 +35,13 @@ pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bo
     let headline = Text::fill("{} has the changes of {}.", [&stack.folder, &upstream.file]);
     let message = Message::new(Level::Fine, headline);
     if base.is_none()
-        && provenance::blob(&upstream.root, &upstream.file) == stack.source("compose_blob")
+        && provenance::blob(&upstream.root, &upstream.file) == stack.compose.source("compose_blob")
     {
         return edit.deliver(change, &subject, message);
     }
     let ours = document::data(&stack.compose.tree);
     let (theirs, used) = upstream.current(&stack)?;
-    let (mut merged, kept) = merge::stack(&upstream.base(&stack, base)?, &theirs, &ours);
+    let (mut merged, conflicts) = merge::stack(&upstream.base(&stack, base)?, &theirs, &ours);
     let mut secrets = StackSecrets::of(edit.name, change.snapshot());
     intake::seal(&[], &mut merged, &ours, &mut secrets);
     let mut published = BTreeSet::from_iter(secrets.values.keys().cloned());
@@ -76,7 +76,7 @@ pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bo
     }
     change.make_secrets(session)?;
     change.verify(session)?;
-    let warnings = warnings(&kept, &published);
+    let warnings = warnings(&conflicts, &published);
     show(edit, &change, &ours, &model, &notes, &warnings)?;
     ensure!(
         yes || session.console().confirm("Take this over?"),
@@ -86,9 +86,9 @@ pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bo
     edit.deliver(change, &subject, message)
 }
 
-fn warnings(kept: &[String], published: &BTreeSet<String>) -> Vec<Text> {
+fn warnings(conflicts: &[String], published: &BTreeSet<String>) -> Vec<Text> {
     let words = "{} has changed in both files, and stays as the stack has it.";
-    let mut all = Vec::from_iter(kept.iter().map(|key| Text::fill(words, [key])));
+    let mut all = Vec::from_iter(conflicts.iter().map(|key| Text::fill(words, [key])));
     if let Some(first) = published.first() {
         let known = Text::from("Everyone who can read the application's files knows the value of ");
         let words = ". Replace each before data depends on it, as with `windlass secret edit {}`. A server and its clients need the same password.";
@@ -109,9 +109,9 @@ fn show(
     let layout = edit.session.console().layout();
     let new = change.model()?;
     let new_file = document::data(&ReleasedStack::open(change, edit.name)?.compose.tree);
-    let before = difference::resolved(old_file, placement::stack(old, edit.name));
-    let after = difference::resolved(&new_file, placement::stack(&new, edit.name));
-    let gained = gains::text(edit.name, old, &new);
+    let before = difference::resolved(old_file, existing(old, edit.name)?);
+    let after = difference::resolved(&new_file, existing(&new, edit.name)?);
+    let gained = gains::text(existing(old, edit.name)?, existing(&new, edit.name)?, &new);
     let mut text = format!("{}\n{gained}\n", difference::text(&before, &after));
     let files = Text::from("Changed files: ")
         .join(Text::list(change.paths(), 30))

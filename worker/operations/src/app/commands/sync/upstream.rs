@@ -5,15 +5,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 
+use crate::app::compose::document;
 use crate::app::compose::file::{ComposeFile, short_or};
+use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::names::{folder_of, relative};
 use crate::app::source::folder::read_text;
 use crate::app::source::git_context::GitContext;
-use crate::app::names::{folder_of, relative};
-use crate::app::source::{paths, provenance, stored};
 use crate::app::source::paths::{PathUse, UsedPath};
-use crate::app::commands::release::ReleasedStack;
-use crate::app::compose::document;
-use crate::app::import::compose;
+use crate::app::source::{paths, provenance, stored};
 use crate::checkout::Checkout;
 use crate::setup::git;
 
@@ -39,7 +38,7 @@ impl UpstreamFile {
         scratch: &Path,
     ) -> Result<Self> {
         let path = Path::new(source);
-        let mut file = stack.source("file");
+        let mut file = stack.compose.source("file");
         // A branch may have the name of a folder here, such as `docs`.
         let is_local = source.starts_with(['.', '/'])
             || path.exists() && stored::root_of(path) != stored::root_of(Path::new("."));
@@ -94,10 +93,13 @@ impl UpstreamFile {
             "give --base with the application's commit whose Compose file the stack was made of";
         let commit = given
             .map(str::to_owned)
-            .or_else(|| stack.source("compose_commit"))
+            .or_else(|| stack.compose.source("compose_commit"))
             .context(ADVICE)?;
         // The blob outlasts a rebase and a renaming.
-        let blob = stack.source("compose_blob").filter(|_| given.is_none());
+        let blob = stack
+            .compose
+            .source("compose_blob")
+            .filter(|_| given.is_none());
         let git = |words: &[&str]| git::elsewhere(&self.root, words);
         let read = |commit: &str| {
             let object = blob
@@ -125,11 +127,11 @@ impl UpstreamFile {
         compose.variables.clone_from(&stack.compose.variables);
         compose.variables.insert("PWD".to_owned(), ".".to_owned());
         let used = paths::used(&compose, folder_of(&self.root.join(&self.file)));
-        compose.replace(import::moved(&used).collect())?;
+        compose.replace(paths::moved(&used).collect())?;
         for path in &used {
             match path.usage {
-                PathUse::Context { .. } => import::build_here(&mut compose, path)?,
-                PathUse::Sources => import::unmount(&mut compose, path)?,
+                PathUse::Context { .. } => paths::build_here(&mut compose, path)?,
+                PathUse::Sources => paths::unmount(&mut compose, path)?,
                 _ => {}
             }
         }

@@ -7,9 +7,9 @@ use windlass_report::report::message::Text;
 use windlass_service::daemon::app_follow::rule::{FollowRule, FollowedSource, tagged};
 
 use crate::app::compose::file::is_built;
+use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::source::copy::FolderCopy;
 use crate::app::source::git_context::GitContext;
-use crate::app::commands::release::ReleasedStack;
 use crate::app::source::stored;
 use crate::app::source::stored::BuildSources;
 use crate::setup::change::RepoChange;

@@ -15,9 +15,9 @@ use windlass_service::daemon::app_follow::rule::{
 };
 
 use super::{application, edit};
-use crate::app::source::git_context::GitContext;
-use crate::app::commands::release::ReleasedStack;
 use crate::app::compose::conflict::stack_of;
+use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::source::git_context::GitContext;
 use crate::checkout::Checkout;
 use crate::runtime::runtime;
 use crate::setup::change::RepoChange;
@@ -62,7 +62,9 @@ fn release(
     let version = match &mut source {
         FollowedSource::Branch(branch) => {
             // The owner's login belongs to the URL as written, which may be for SSH.
-            let written = ReleasedStack::open(change, &rule.stack)?.source("repository");
+            let written = ReleasedStack::open(change, &rule.stack)?
+                .compose
+                .source("repository");
             branch.url = written.context("the stack has no `x-source.repository`")?;
             newest_commit(session, branch)?
         }

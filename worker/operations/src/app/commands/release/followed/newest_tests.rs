@@ -4,47 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
-use windlass_adapters::secrets::Directories;
-use windlass_report::report::message::Text;
-use windlass_report::report::terminal::Layout;
-
 use super::newest::release_all;
-use crate::checkout::{Checkout, CheckoutPaths};
-use crate::console::Console;
 use crate::setup::change::RepoChange;
 use crate::setup::git;
+use crate::test_checkout::{self, RecordedConsole};
 
 const STACK: &str = "stacks/shop/compose.yaml";
-
-#[derive(Default)]
-struct Warnings(Mutex<String>);
-
-impl Console for Warnings {
-    fn layout(&self) -> Layout {
-        Layout::default()
-    }
-    fn layout_of_errors(&self) -> Layout {
-        Layout::default()
-    }
-    fn text(&self, _: &str) {}
-    fn note(&self, _: &str) {}
-    fn error(&self, text: &str) {
-        self.0.lock().push_str(text);
-    }
-    fn step(&self, _: &str, _: &Text) {}
-    fn wait_for(&self, _: &str) {}
-    fn settle(&self) {}
-    fn confirm(&self, _: &str) -> bool {
-        false
-    }
-    fn ask(&self, _: &str) -> Option<String> {
-        None
-    }
-    fn is_interactive(&self) -> bool {
-        false
-    }
-}
 
 fn commit(dir: &Path, file: &str, text: &str) -> String {
     fs::create_dir_all(dir.join(file).parent().unwrap()).unwrap();
@@ -69,17 +34,8 @@ fn a_rebuild_releases_the_newest_commit_unless_it_was_rolled_back() {
         shop.display()
     );
     commit(&cluster, STACK, &stack);
-    let paths = CheckoutPaths {
-        repo: cluster.clone(),
-        identity: None,
-        age_identities: Vec::new(),
-        directories: Directories::default(),
-        ca_file: None,
-        state: None,
-        worker_state: None,
-    };
-    let warnings = Arc::new(Warnings::default());
-    let session = Checkout::new(paths, warnings.clone());
+    let console = Arc::new(RecordedConsole::default());
+    let session = test_checkout::open(&cluster, console.clone());
     let rebuild = || {
         let mut change = RepoChange::open(&session).unwrap();
         let released = release_all(&session, &mut change);
@@ -88,14 +44,19 @@ fn a_rebuild_releases_the_newest_commit_unless_it_was_rolled_back() {
     };
 
     let new = commit(&shop, "page", "new");
-    assert_eq!(rebuild(), [format!("shop {new}")], "{}", warnings.0.lock());
+    assert_eq!(
+        rebuild(),
+        [format!("shop {new}")],
+        "{}",
+        console.errors.lock()
+    );
     let tree = git::run(&shop, &["rev-parse", "HEAD^{tree}"]).unwrap();
     let written = fs::read_to_string(cluster.join(STACK)).unwrap();
     assert!(written.contains(&format!("tree://{tree}#{new}")));
     git::run(&cluster, &["cat-file", "-e", &format!("{tree}:page")]).unwrap();
 
     commit(&cluster, STACK, &stack);
-    assert!(rebuild().is_empty() && warnings.0.lock().is_empty());
+    assert!(rebuild().is_empty() && console.errors.lock().is_empty());
 
     let narrow = written.replace(
         "x-follow: main",
@@ -103,11 +64,11 @@ fn a_rebuild_releases_the_newest_commit_unless_it_was_rolled_back() {
     );
     commit(&cluster, STACK, &narrow);
     commit(&shop, "README", "unwatched");
-    assert!(rebuild().is_empty() && warnings.0.lock().is_empty());
+    assert!(rebuild().is_empty() && console.errors.lock().is_empty());
     let newest = commit(&shop, "page", "newest");
     assert_eq!(rebuild(), [format!("shop {newest}")]);
 
     fs::remove_dir_all(shop).unwrap();
     assert!(rebuild().is_empty());
-    assert!(warnings.0.lock().contains("OLDER THAN ITS DATA"));
+    assert!(console.errors.lock().contains("OLDER THAN ITS DATA"));
 }

@@ -1,0 +1,46 @@
+//! The one derivation: edits a stack, its sites, its database and its secrets by the difference
+//! between two descriptions. What does not differ stays as the owner has written it.
+
+mod address;
+mod database;
+mod draft;
+mod migration;
+mod placement;
+mod ports;
+mod renaming;
+mod servers;
+mod site;
+pub(super) mod stack_values;
+mod variables;
+mod volumes;
+
+use anyhow::Result;
+
+use crate::BuiltInFiles;
+pub(super) use database::components;
+pub(super) use draft::{Difference, StackDraft};
+pub(super) use placement::place;
+pub(super) use site::leads_to;
+pub(super) use volumes::verify as verify_volumes;
+
+/// Leaves the result in the draft's change. New data still needs `place`.
+pub(super) fn apply(
+    draft: &mut StackDraft<'_>,
+    files: &BuiltInFiles,
+    difference: &Difference<'_>,
+) -> Result<()> {
+    variables::derive(draft, difference)?;
+    volumes::derive(draft, difference)?;
+    // The job copies the application's service, so it follows what changes that.
+    migration::derive(draft, difference)?;
+    servers::add_database(draft, difference)?;
+    database::provide(draft, files, difference)?;
+    servers::add_redis(draft, difference)?;
+    match &difference.old.site.file {
+        Some(file) => address::derive(draft, difference, file)?,
+        None if difference.is_addition() => site::create(draft, difference.new)?,
+        None => {}
+    }
+    site::require_password(draft, difference)?;
+    draft.save()
+}

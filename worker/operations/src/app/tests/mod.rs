@@ -1,0 +1,7 @@
+//! The commands' logic, in process and without rendering. `worker/tests/definitions/app.sh` has the
+//! cases that need the program.
+
+mod cluster;
+mod equivalence;
+mod settings;
+mod variables;

@@ -1,0 +1,176 @@
+//! Each option of `app set`.
+
+use serde_json::json;
+use windlass_model::model::stack::ServiceKind;
+
+use super::cluster::{Cluster, IMAGE, LARAVEL, Outcome};
+use crate::app::{AppDatabase, AppRedis, AppSettings, AppVolume, DatabaseOption};
+
+const COMPOSE: &str = "stacks/shop/compose.yaml";
+const SITE: &str = "sites/shop.yaml";
+const TWO_IMAGES: &str = "services:
+  web:   # the shop itself
+    image: acme/shop:1
+    ports: [\"8000:8000\"]
+    environment: { APP_URL: \"http://localhost\", PORT: 8000, LIMIT: 8000 }
+  search:
+    image: acme/search:1
+    environment: { SHOP: \"http://web:8000/api\" }
+";
+
+fn settings(change: impl FnOnce(&mut AppSettings)) -> AppSettings {
+    let mut settings = AppSettings::default();
+    change(&mut settings);
+    settings
+}
+
+fn set(cluster: &Cluster, change: impl FnOnce(&mut AppSettings)) -> Outcome {
+    cluster.set(&settings(change)).unwrap()
+}
+
+fn refusal(cluster: &Cluster, change: impl FnOnce(&mut AppSettings)) -> String {
+    format!("{:#}", cluster.set(&settings(change)).unwrap_err())
+}
+
+fn volume(source: &str, path: &str) -> Vec<AppVolume> {
+    vec![AppVolume {
+        source: source.to_owned(),
+        path: path.to_owned(),
+    }]
+}
+
+#[test]
+fn a_host_changes_in_the_variables_and_comments_stay() {
+    let cluster = Cluster::with(&[("compose.yaml", TWO_IMAGES)]);
+    set(&cluster, |it| {
+        it.hosts = vec!["new.example.org".parse().unwrap()]
+    });
+    assert_eq!(cluster.data(SITE)["hosts"], json!(["new.example.org"]));
+    assert_eq!(
+        cluster.variable("web", "APP_URL").unwrap(),
+        "https://new.example.org"
+    );
+    assert!(cluster.text(COMPOSE).contains("# the shop itself"));
+}
+
+#[test]
+fn a_port_changes_where_it_names_the_application() {
+    let cluster = Cluster::with(&[("compose.yaml", TWO_IMAGES)]);
+    set(&cluster, |it| it.port = Some(3000));
+    assert_eq!(cluster.stack().services["web"].ports[0].target, 3000);
+    let values = [("web", "PORT"), ("web", "LIMIT"), ("search", "SHOP")];
+    let values = values.map(|(service, name)| cluster.variable(service, name).unwrap());
+    assert_eq!(values, ["3000", "8000", "http://web:3000/api"]);
+}
+
+#[test]
+fn a_health_path_changes_only_the_site() {
+    let cluster = Cluster::with(IMAGE);
+    assert_eq!(
+        set(&cluster, |it| it.health = Some("/up".into())).files,
+        [SITE]
+    );
+    assert_eq!(cluster.data(SITE)["health"], json!({ "path": "/up" }));
+}
+
+#[test]
+fn a_password_is_encrypted_and_required() {
+    let cluster = Cluster::with(IMAGE);
+    let outcome = set(&cluster, |it| it.password = true);
+    assert_eq!(outcome.files, ["secrets/shop_users.age", SITE]);
+    assert_eq!(cluster.data(SITE)["auth"]["users"], "shop_users");
+}
+
+#[test]
+fn a_database_brings_the_variables_and_the_migration_of_the_framework() {
+    let cluster = Cluster::with(LARAVEL);
+    let [mariadb, postgres] =
+        [AppDatabase::MariaDb, AppDatabase::Postgres].map(DatabaseOption::Kind);
+    set(&cluster, |it| it.database = Some(mariadb));
+    for service in ["web", "migrate"] {
+        let values =
+            ["DB_CONNECTION", "DB_HOST", "DB_DATABASE"].map(|it| cluster.variable(service, it));
+        assert_eq!(values.map(Option::unwrap), ["mysql", "db", "shop"]);
+    }
+    assert_eq!(cluster.secret_of("web", "DB_PASSWORD"), "shop_db");
+    assert!(cluster.text(COMPOSE).contains("artisan migrate"));
+    assert!(refusal(&cluster, |it| it.database = Some(postgres)).contains("would start empty"));
+}
+
+#[test]
+fn a_further_variable_gets_the_database_s_password() {
+    let cluster = Cluster::with(IMAGE);
+    set(&cluster, |it| {
+        it.database = Some(DatabaseOption::Kind(AppDatabase::Postgres));
+        it.database_password = Some("SQL_PASSWORD".into());
+    });
+    let password = cluster.variable("db", "POSTGRES_PASSWORD").unwrap();
+    assert_eq!(cluster.variable("web", "SQL_PASSWORD").unwrap(), password);
+}
+
+#[test]
+fn redis_is_added_once() {
+    let cluster = Cluster::with(IMAGE);
+    set(&cluster, |it| it.redis = Some(AppRedis::Valkey));
+    assert!(cluster.stack().services["redis"].image.contains("valkey"));
+    assert_eq!(
+        cluster.variable("web", "REDIS_URL").unwrap(),
+        "redis://redis:6379/0"
+    );
+    assert!(
+        refusal(&cluster, |it| it.redis = Some(AppRedis::Redis)).contains("may not read its data")
+    );
+}
+
+#[test]
+fn a_migration_is_added_and_replaced() {
+    let cluster = Cluster::with(IMAGE);
+    for (line, words) in [
+        ("up && seed", json!(["sh", "-c", "up && seed"])),
+        ("up --all", json!(["up", "--all"])),
+    ] {
+        set(&cluster, |it| it.migrate = Some(line.into()));
+        let stack = cluster.stack();
+        assert_eq!(stack.services["migrate"].kind, ServiceKind::Job);
+        assert_eq!(json!(stack.services["migrate"].command), words);
+        assert!(stack.dependencies["web"].contains("migrate"));
+    }
+}
+
+#[test]
+fn a_volume_is_on_the_chosen_node_and_hides_no_other() {
+    let cluster = Cluster::with(IMAGE);
+    cluster.write(
+        "nodes/vps2.yaml",
+        &cluster
+            .text("nodes/vps2.yaml")
+            .replace("edge", "edge, swarm"),
+    );
+    set(&cluster, |it| {
+        it.volumes = volume("data", "/data");
+        it.node = "vps2".parse().ok();
+    });
+    let web = &cluster.stack().services["web"];
+    assert_eq!(web.persistent_paths(), ["/data"]);
+    assert_eq!(web.only_node().unwrap().as_str(), "vps2");
+    assert!(
+        refusal(&cluster, |it| it.volumes = volume("inner", "/data/inner"))
+            .contains("already keeps")
+    );
+    assert!(
+        refusal(&cluster, |it| it.volumes = volume("other", "/data")).contains("would start empty")
+    );
+}
+
+#[test]
+fn a_service_limits_the_other_options() {
+    let cluster = Cluster::with(&[("compose.yaml", TWO_IMAGES)]);
+    set(&cluster, |it| {
+        it.service = Some("search".into());
+        it.volumes = volume("index", "/index");
+    });
+    let services = cluster.stack().services;
+    assert_eq!(services["search"].persistent_paths(), ["/index"]);
+    assert!(services["web"].mounts.is_empty());
+    assert!(refusal(&cluster, |it| it.service = Some("web".into())).contains("give an option"));
+}
