@@ -832,7 +832,7 @@ suites:
   - name: app-add
     tests:
       - "windlass::integration definitions::app::"
-    inputs: [worker/operations/src/app/, worker/operations/src/pull/, worker/cli/src/pull.rs, worker/operations/src/backup/, worker/report/src/health/backup_layout.rs, worker/operations/src/setup/, worker/cli/src/app.rs, worker/model/src/model/compose/, worker/tests/definitions/app]
+    inputs: [worker/operations/src/app/, worker/operations/src/pull/, worker/cli/src/pull.rs, worker/operations/src/backup/, worker/report/src/health/backup_layout.rs, worker/operations/src/setup/, worker/cli/src/app, repo-template/components/stacks/windlass_stacks/diagnosis/, worker/model/src/model/compose/, worker/tests/definitions/app]
 
   - name: systems
     image: core
@@ -1484,9 +1484,9 @@ suites:
       - worker/adapters/src/registry.rs
       - worker/adapters/src/git/transport.rs
       - worker/model/src/model/compose/follow_rule.rs
-      - worker/operations/src/app/follow.rs
-      - worker/operations/src/app/follow_address.rs
-      - worker/operations/src/app/release/followed/
+      - worker/operations/src/app/import/follow.rs
+      - worker/operations/src/app/source/follow_address.rs
+      - worker/operations/src/app/commands/release/followed/
       - worker/service/src/announced_pushes.rs
       - worker/engine/src/follower/
       - worker/engine/src/releases/

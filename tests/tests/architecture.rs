@@ -221,6 +221,8 @@ fn the_sources_keep_their_rules() {
     no_files_need_each_other();
     the_name_of_a_public_type_stands_for_one_thing();
     the_pure_crates_depend_on_nothing_that_does_io();
+    only_the_model_reads_stacks_as_json();
+    the_application_layer_decides_apart_from_io();
     disguises::only_its_decoder_knows_a_stored_form();
     disguises::each_decoder_has_its_signs();
 }
@@ -370,6 +372,41 @@ fn the_pure_crates_depend_on_nothing_that_does_io() {
         let paths = file.paths.iter().map(|path| path.join("::"));
         let impure = paths.filter(|path| banned.iter().any(|banned| path.contains(banned)));
         broken.extend(impure.map(|path| format!("{} names {path}", file.path)));
+    }
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+/// `ModelStacksExt` gives the others typed values, in which a misspelt key does not compile.
+fn only_the_model_reads_stacks_as_json() {
+    let files = Sources::product().files();
+    let readers =
+        files.filter(|file| file.names.contains("definitions") && !file.path.starts_with("model/"));
+    let broken = Vec::from_iter(readers.map(|file| &file.path).filter(|path| {
+        let text = fs::read_to_string(root().join("worker").join(path)).expect("a source file");
+        let text = String::from_iter(text.split_whitespace());
+        ["definitions.get(\"stacks\")", "definitions[\"stacks\"]"]
+            .iter()
+            .any(|it| text.contains(it))
+    }));
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+fn the_application_layer_decides_apart_from_io() {
+    let banned = [
+        "fs", "process", "git2", "git", "checkout", "console", "source", "commands",
+    ];
+    let folders = [
+        "operations/src/app/compose/",
+        "operations/src/app/description/",
+    ];
+    let mut broken = Vec::new();
+    let files = Sources::product().files();
+    for file in files.filter(|file| folders.iter().any(|it| file.path.starts_with(it))) {
+        let impure = file
+            .paths
+            .iter()
+            .filter(|path| path.len() > 1 && path.iter().any(|it| banned.contains(&it.as_str())));
+        broken.extend(impure.map(|path| format!("{} names {}", file.path, path.join("::"))));
     }
     assert!(broken.is_empty(), "{broken:#?}");
 }

@@ -36,6 +36,11 @@ fn a_doubtful_guess_is_corrected_or_reported() {
 }
 
 #[test]
+fn a_printed_command_does_what_it_is_printed_for() {
+    run("advice");
+}
+
+#[test]
 fn a_commit_reaches_the_remote_exactly() {
     run("stored");
 }
