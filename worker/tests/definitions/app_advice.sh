@@ -27,14 +27,14 @@ services:
     image: acme/shop:1
     ports: ["80:80"]
     environment: ["SHOP_SIGNING_KEY=${SIGNING_KEY}", "ADMIN_PASSWORD=${ADMIN_PASSWORD}", DJANGO_SUPERUSER_PASSWORD=]
-  runner: { image: "acme/runner:1", environment: [WEBHOOK_SECRET=changeme] }
+  runner: { image: "acme/runner:1", environment: [SECRET_KEY=lemonade] }
 END
     commit shop
     add shop
     SIGNING_KEY=hunter1 obey 'SIGNING_KEY was generated'
     has_value web SHOP_SIGNING_KEY hunter1
-    WEBHOOK_SECRET=hunter2 obey 'WEBHOOK_SECRET was generated'
-    has_value runner WEBHOOK_SECRET hunter2
+    SECRET_KEY=hunter2 obey 'SECRET_KEY was generated'
+    has_value runner SECRET_KEY hunter2
     DJANGO_SUPERUSER_PASSWORD=hunter3 obey 'nobody may be able to log in'
     has_value web DJANGO_SUPERUSER_PASSWORD hunter3
     VISUAL='cp -T /dev/stdin shown <' with_key obey 'To log in'
@@ -54,7 +54,7 @@ advice_about_a_weak_key() {
 
 advice_about_health_redis_and_a_driver() {
     image 'COPY . .'
-    echo '{ "dependencies": { "pg": "8", "ioredis": "5" } }' >shop/package.json
+    echo '{ "dependencies": { "pg": "8", "bullmq": "5" } }' >shop/package.json
     echo 'listen()' >shop/server.js
     commit shop
     add shop

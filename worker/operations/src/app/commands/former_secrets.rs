@@ -58,10 +58,10 @@ pub(super) fn set_at_origin(
         && sole_secret(value).is_some()
         && model::server_passwords(&draft.before).contains(&secret)
     {
-        stack_values::rewrite(draft, |it| Some(it.text.replace(old, value)))?;
-        draft
-            .notes
-            .push("The stack's clients get the database's new password too.".into());
+        let changed = stack_values::rewrite(draft, |it| Some(it.text.replace(old, value)))?;
+        let note = "The stack's clients get the database's new password too.";
+        draft.notes.push(note.into());
+        return Ok(changed.is_empty());
     }
     Ok(true)
 }

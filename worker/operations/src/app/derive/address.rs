@@ -13,7 +13,7 @@ use super::renaming::{HostChange, PortChange, secured};
 use super::{site, stack_values};
 use crate::app::compose::file::list;
 use crate::app::compose::ports::{self, WrittenPort};
-use crate::app::description::{AppSite, HealthCheck};
+use crate::app::description::{AppSite, HealthPath};
 use crate::setup::yaml_edit::{self, scalar};
 
 /// `file` defines the site.
@@ -96,7 +96,7 @@ fn require_tls(draft: &mut StackDraft<'_>, sites: &[&Defined<Site>]) -> Result<V
 }
 
 /// The statuses of a guessed path end with it. Those that the owner has listed stay, and include 200.
-fn with_health(text: &str, old: &AppSite, new: &HealthCheck) -> Result<String> {
+fn with_health(text: &str, old: &AppSite, new: &HealthPath) -> Result<String> {
     let text = yaml_edit::set(text, &["health", "path"], &scalar(&new.path))?;
     if old.health.as_ref().is_some_and(|it| it.is_lenient) {
         return yaml_edit::remove_key(&text, &["health"], "status");

@@ -7,7 +7,7 @@ use windlass_report::report::message::Text;
 use super::draft::{Difference, StackDraft};
 use super::ports;
 use crate::app::compose::file::list;
-use crate::app::description::{AppDescription, FurtherSite, HealthCheck};
+use crate::app::description::{AppDescription, FurtherSite, HealthPath};
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit::{self, scalar};
 
@@ -25,7 +25,7 @@ pub(super) fn create(draft: &mut StackDraft<'_>, app: &AppDescription) -> Result
     );
     if let Some(health) = &site.health {
         let statuses = match health.is_lenient {
-            true => format!(", status: {:?}", HealthCheck::LENIENT_STATUSES),
+            true => format!(", status: {:?}", HealthPath::LENIENT_STATUSES),
             false => String::new(),
         };
         text += &format!("health: {{ path: {}{statuses} }}\n", scalar(&health.path));

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 
-use super::types::{AppDescription, DescribedDatabase, DescribedRedis, HealthCheck};
+use super::types::{AppDescription, DescribedDatabase, DescribedRedis, HealthPath};
 use crate::app::compose::secrets::secret_name;
 use crate::app::names::file_name;
 use crate::app::options::{AppDatabase, AppRedis, AppSettings, AppVolume, DatabaseOption};
@@ -33,7 +33,7 @@ impl AppDescription {
         new.site.port = port.unwrap_or(self.site.port);
         if let Some(path) = health.clone() {
             let is_lenient = false;
-            new.site.health = Some(HealthCheck { path, is_lenient });
+            new.site.health = Some(HealthPath { path, is_lenient });
         }
         new.site.has_password |= password;
         match database {

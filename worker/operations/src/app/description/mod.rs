@@ -5,4 +5,4 @@ mod change;
 mod read;
 mod types;
 
-pub(crate) use types::{AppDescription, AppSite, DescribedRedis, FurtherSite, HealthCheck};
+pub(crate) use types::{AppDescription, AppSite, DescribedRedis, FurtherSite, HealthPath};

@@ -7,7 +7,7 @@ use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::model::stack::{DatabaseEngine, ServiceKind, Stack};
 use windlass_model::model::{DefinedExt as _, Model, Site};
 
-use super::types::{AppDescription, AppSite, DescribedDatabase, DescribedRedis, HealthCheck};
+use super::types::{AppDescription, AppSite, DescribedDatabase, DescribedRedis, HealthPath};
 use crate::app::compose::file::{ComposeFile, leaves};
 use crate::app::compose::mounts::WrittenMount;
 use crate::app::compose::secrets::sole_secret;
@@ -113,9 +113,9 @@ impl AppDescription {
             hosts: exact.map(|host| host.as_str().to_owned()).collect(),
             service: service.to_owned(),
             port,
-            health: Some(HealthCheck {
+            health: Some(HealthPath {
                 path: site.health.path.as_str().to_owned(),
-                is_lenient: statuses.eq(HealthCheck::LENIENT_STATUSES),
+                is_lenient: statuses.eq(HealthPath::LENIENT_STATUSES),
             }),
             has_password,
         };

@@ -44,18 +44,18 @@ pub(crate) struct AppSite {
     /// The service that answers visitors, and its container's port.
     pub(crate) service: String,
     pub(crate) port: u16,
-    pub(crate) health: Option<HealthCheck>,
+    pub(crate) health: Option<HealthPath>,
     pub(crate) has_password: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct HealthCheck {
+pub(crate) struct HealthPath {
     pub(crate) path: String,
     /// Whether it accepts `LENIENT_STATUSES`, as a guessed path does.
     pub(crate) is_lenient: bool,
 }
 
-impl HealthCheck {
+impl HealthPath {
     /// A first page often leads to a login, and `curl -f` accepts a redirect too.
     pub(crate) const LENIENT_STATUSES: [u16; 8] = [200, 204, 301, 302, 303, 307, 308, 401];
 }

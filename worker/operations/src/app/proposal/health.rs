@@ -4,7 +4,7 @@ use super::frameworks::Topic;
 use super::mounts::CODE;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
-use crate::app::description::HealthCheck;
+use crate::app::description::HealthPath;
 use crate::app::words::{find_all, is_match};
 
 /// Templates and sources of pages, which an API lacks.
@@ -69,5 +69,5 @@ pub(super) fn propose(
         source,
     );
     let is_lenient = true;
-    proposal.app.site.health = Some(HealthCheck { path, is_lenient });
+    proposal.app.site.health = Some(HealthPath { path, is_lenient });
 }

@@ -51,6 +51,11 @@ edge: { role: edge, network: public }
 acme: { authorities: [{ name: local, directory: \"https://localhost/directory\" }] }
 ";
 
+const SSH: &str = "ssh:
+  network: public
+  host_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f]
+";
+
 pub(super) struct Cluster {
     dir: TempDir,
     session: Checkout,
@@ -78,7 +83,7 @@ impl Cluster {
         let secrets = format!("secrets: {{ recipients: [{recipient}] }}\n");
         let nodes = [1, 2].map(|number| {
             format!(
-                "roles: [edge]\naddresses: {{ public: 192.0.2.{number}, lan: 10.0.0.{number} }}\n"
+                "roles: [edge]\naddresses: {{ public: 192.0.2.{number}, lan: 10.0.0.{number} }}\n{SSH}"
             )
         });
         let definitions = [
