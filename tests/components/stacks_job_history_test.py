@@ -6,7 +6,7 @@ from stacks_fixture import Tables, service
 from windlass_stacks.swarm import job_history_plan as plan
 
 DONE, FAILED = True, False
-URL = "postgresql://shop:${shop_db}@db/shop"
+URL = "postgresql://shop:${password}@db/shop"
 
 
 def job(command="migrate", sql="", **environment):
@@ -32,7 +32,7 @@ class History(Tables):
             ("forward again, but not all the way", [("1", DONE), ("2", DONE), ("3", DONE), ("1", DONE)], "2", True),
             ("after half a migration", [("1", DONE), ("2", FAILED)], "1", True),
             ("a failed rerun does not undo the first run", [("1", DONE), ("1", FAILED), ("2", FAILED)], "1", True),
-            ("it failed, and a newer one finished", [("1", FAILED), ("2", DONE)], "1", True),
+            ("it failed, and a hotfix came between", [("1", DONE), ("2", FAILED), ("1.1", DONE)], "2", False),
             ("none has finished", [("1", FAILED), ("2", FAILED)], "1", False),
             ("the failed one is tried again", [("1", DONE), ("2", FAILED)], "2", False),
         ]
@@ -50,14 +50,23 @@ class History(Tables):
     def test_other_data_or_another_command_has_its_own(self):
         rows = [
             ("a variable", job(CURRENCY="EUR"), True),
-            ("a password in the URL", job(DATABASE_URL=URL.replace("shop_db", "shop_db_2")), True),
-            ("a password of its own", job(DB_PASSWORD="${shop_db_2}"), True),
+            ("a password in the URL", job(DATABASE_URL=URL.replace("${password}", "other")), True),
+            ("a password of its own", job(DB_PASSWORD="other"), True),
+            ("an option", job(DATABASE_URL=URL + "?sslmode=require"), True),
+            ("no database of its tables", job(REDIS_DB="2", GEOIP_DB_PATH="/a"), True),
+            ("another server", job(POSTGRES_SERVER="other"), False),
             ("another URL", job(DATABASE_URL=URL + "2"), False),
             ("another host", job(PGHOST="other"), False),
             ("another name", job(DB_DATABASE="other"), False),
             ("another command", job("seed"), False),
         ]
         self.check(lambda changed: plan.subject(changed) == plan.subject(job()), rows)
+
+    def test_a_password_counts_in_no_form_of_an_address(self):
+        for form in ("shop:{}@tcp(db)/shop", "host=db password={} dbname=shop", "Host=db;Pwd={};Database=shop"):
+            old, new = (plan.subject(job(DB_DSN=form.format(password))) for password in "ab")
+            self.assertEqual(old, new)
+            self.assertNotEqual(old, plan.subject(job(DB_DSN=form.format("a").replace("db", "other"))))
 
     def test_what_makes_a_version(self):
         built, tool = replace(job(), commit="abc"), replace(job(), is_main=False)

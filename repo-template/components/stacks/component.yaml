@@ -296,6 +296,12 @@ tasks:
     description: Run a scheduled job now.
     args: { stack: *stack, service: *stack }
     run: windlass-stacks job "$stack" "$service"
+  migrate:
+    description: Run the jobs that precede a release again, also those that a rollback has skipped.
+    args: { stack: *stack }
+    on_each: true
+    confirm: The migrations of the deployed release run against the present data.
+    run: windlass-stacks migrate "$stack"
   digests:
     description: Show each image's deployed digest, and the one that its tag has in the registry now.
     args: { stack: *stack }

@@ -138,6 +138,18 @@ fn go_back(platform: &Platform) -> Result<()> {
     let added = steps.strip_prefix(&runs).map(str::trim);
     let skipped = "notes: skipping migrate, because it has run for a newer release";
     ensure!(added == Some(skipped), "{steps}");
+    // As after a restore, the owner runs it. Release 2 then has to migrate again.
+    let task = ["run", "stacks", "migrate", "notes", "--yes"];
+    let forced = platform.cluster.says(&task)?;
+    ensure!(forced.code == Some(0), "{forced}");
+    platform
+        .cluster
+        .replace("stacks/notes/compose.yaml", variables, "REDIS_URL:")?;
+    let report = platform.outcome(&platform.retag_image("notes", "django", "2")?)?;
+    ensure!(report.outcome == "rolled-out", "{}", report.text);
+    let all = platform.home().sh(JOB_STEPS)?;
+    let added = all.strip_prefix(&steps).unwrap_or_default().trim();
+    ensure!(added.lines().eq(["notes: running migrate"; 2]), "{all}");
     Ok(())
 }
 

@@ -161,7 +161,7 @@ def main(words: list[str]) -> int:
         if isinstance(error, RetryLater) and (mark := os.environ.get("WINDLASS_WAIT")):
             Path(mark).touch()
         # To a task, 75 means that another node should try.
-        return 1 if words[0] in ("restart", "stop", "move-step", "database-step", "moved", "job") else error.status
+        return 1 if words[0] in ("restart", "stop", "move-step", "database-step", "moved", "job", "migrate") else error.status
     except OSError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1

@@ -24,7 +24,7 @@ from ..keep import guard as keep_guard, plan as keep_plan
 from ..move import guard as move_guard
 from ..status import logs
 from ..storage import consent, guard, volumes
-from ..swarm import helpers, jobs, records, services, spec
+from ..swarm import helpers, job_history, jobs, records, services, spec
 from . import new_machine, plan as roll_plan, retention, update_plan, updates, worker_plan
 from .plan import Chore, Deploy, DeployElsewhere, DeployTogether, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
@@ -214,7 +214,7 @@ def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> 
     # A rollback runs no job, so it need not query which have finished.
     is_finished_job = not is_rollback() and updates.is_finished_job(update)
     if is_finished_job:
-        jobs.remember_finished(update.service, update.wanted)
+        job_history.record_earlier_run(update.service, update.wanted)
     try:
         if update.service.kind in ("published", "internal"):
             handover.tidy(update.service, update.name, stacks)
@@ -255,7 +255,7 @@ def _forget_records(stacks: list[Stack]) -> None:
             records.forget(record)
     consent.forget_removed([stack.name for stack in stacks])
     in_use = {records.name_of("image", service.compose.image) for stack in stacks for service in stack.services}
-    for kind in ("image", "job", jobs.HISTORY_RECORD, image_facts.RECORD):
+    for kind in ("image", "job", job_history.RECORD, image_facts.RECORD):
         for record in retention.outdated_records(records.newest_first(kind), stacks, in_use):
             records.forget(record)
     for record in retention.outdated_logs(records.newest_first(logs.RECORD), stacks, datetime.now(UTC)):

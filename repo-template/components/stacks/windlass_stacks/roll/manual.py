@@ -73,7 +73,7 @@ def moved(stack_name: str) -> None:
 
 
 def migrate(stack_name: str) -> None:
-    """Runs the finished jobs again, for restored data that is older than the release. Each runs from its first node."""
+    """Runs the finished jobs again, as for restored data that is older than the release. Each runs from its first node."""
     with lock.exclusive():
         for service in (service for stack in new_machine.built([load(stack_name)]) for service in stack.services):
             is_ours = service.kind == "job" and service.nodes[0] == node().name

@@ -1,4 +1,4 @@
-"""Decides whether a job belongs to an earlier release than the data has. No I/O: `jobs` keeps the history in the swarm."""
+"""Decides whether a job belongs to an earlier release than the data has. No I/O: `job_history` keeps the history."""
 
 import re
 
@@ -8,18 +8,19 @@ from ..definitions import Service
 History = dict[str, bool]
 LONGEST_HISTORY = 50
 # The variables that say which database a job changes.
-DATABASE_VARIABLE = re.compile(
-    r"(\w+_)?(DATABASE|DB|POSTGRES|POSTGRESQL|PG|MYSQL|MARIADB|DATASOURCE)_?(URL|URI|DSN|HOST|NAME|DATABASE|DB|PATH)?", re.IGNORECASE
-)
-# The login of a URL, in which a new password does not make another database.
-LOGIN = re.compile(r"(?<=://)[^/@]*@")
+SERVERS = "DATABASE|DATASOURCE|DB|FLYWAY|JDBC|MARIADB|MONGO|MONGODB|MYSQL|PG|POSTGRES|POSTGRESQL|SQL|SQLITE"
+PARTS = "DATABASE|DB|DSN|HOST|HOSTNAME|NAME|PATH|SERVER|URI|URL"
+DATABASE_VARIABLE = re.compile(rf"(?i)(?!.*(CACHE|GEO|REDIS|VALKEY))((\w+_)?({SERVERS})_?({PARTS})?|ConnectionStrings__\w+)")
+# A new login or option in an address does not make another database.
+LOGIN_OR_OPTIONS = re.compile(r"(?i)\A.*@|\?.*|(password|pwd)=[^\s;]*")
 
 
 def subject(job: Service) -> list[object]:
-    """What has one history. Another command, or one on other data, begins a new history."""
+    """What has one history. Another command, or one on another database, begins a new history."""
     compose = job.compose
-    databases = {name: LOGIN.sub("", value) for name, value in compose.environment.items() if DATABASE_VARIABLE.fullmatch(name)}
-    return [job.stack, job.name, compose.entrypoint, compose.command, databases]
+    variables = {name: value for name, value in compose.environment.items() if DATABASE_VARIABLE.fullmatch(name)}
+    addresses = {name: LOGIN_OR_OPTIONS.sub("", job.expand(value)) for name, value in variables.items()}
+    return [job.stack, job.name, compose.entrypoint, compose.command, addresses]
 
 
 def version(job: Service, image: str) -> list[str]:
@@ -29,12 +30,13 @@ def version(job: Service, image: str) -> list[str]:
     return [job.commit or image, *files]
 
 
+def newer_versions(history: History, version: str) -> list[str]:
+    return list(history)[list(history).index(version) + 1 :] if version in history else []
+
+
 def is_superseded(history: History, version: str) -> bool:
-    """A newer version that failed may have changed half of the schema, but only matters if this one has nothing left to do."""
-    if version not in history:
-        return False
-    newer = list(history.values())[list(history).index(version) + 1 :]
-    return any(newer) or (history[version] and bool(newer))
+    """A version that never finished still has work to do. A newer one that failed may have changed half of the schema."""
+    return history.get(version, False) and bool(newer_versions(history, version))
 
 
 def after_run(history: History, version: str, has_finished: bool) -> History:

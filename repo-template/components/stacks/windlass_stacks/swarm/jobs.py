@@ -13,14 +13,12 @@ from ..errors import RetryLater, StepError
 from ..roll import update_plan
 from ..roll.update_plan import SLOT
 from ..status import crashes, logs
-from . import job_history_plan, records, services, verdicts
-from .job_history_plan import History
-from .spec import DIGEST, container_of, on_node
+from . import job_history, records, services, verdicts
+from .spec import DIGEST, on_node
 from .verdicts import Problem
 
 # The label of a scheduled job's service that tells how its last run ended.
 RESULT = "windlass.result"
-HISTORY_RECORD = "job-history"
 
 
 def is_running(existing: Json) -> bool:
@@ -62,42 +60,19 @@ def _overrun(service: Service) -> str:
     )
 
 
-def _version(job: Service, spec: Json) -> str:
-    return records.digest(job_history_plan.version(job, container_of(spec)["Image"]))
-
-
-def _history_key(job: Service) -> str:
-    return records.digest(job_history_plan.subject(job))
-
-
-def _history(job: Service) -> History:
-    return dict(json.loads(records.get(HISTORY_RECORD, _history_key(job)) or "{}"))
-
-
-def _save_history(job: Service, history: History) -> None:
-    records.put(HISTORY_RECORD, _history_key(job), json.dumps(history), job.stack)
-
-
-def remember_finished(job: Service, spec: Json) -> None:
-    """A job may have finished under a copy of this component that kept no history."""
-    _save_history(job, job_history_plan.with_earlier_run(_history(job), _version(job, spec)))
-
-
 def run_once(service: Service, spec: Json, *, again: bool = False) -> None:
-    digest = spec["Labels"][DIGEST]
-    if not again and records.get("job", digest):
+    if not again and records.get("job", spec["Labels"][DIGEST]):
         return
     existing = services.deployed(spec["Name"])
     # An interrupted roll leaves its job running.
     if existing and is_running(existing):
         _await_job(service, spec["Name"])
-    version, history = _version(service, spec), _history(service)
-    if not again and job_history_plan.is_superseded(history, version):
+    if not again and job_history.is_superseded(service, spec):
         progress.step(f"{service.stack}: skipping {service.name}, because it has run for a newer release")
-        records.put("job", digest, "done", service.stack)
+        job_history.record_finish(service, spec)
         docker.remove_unused(f"/services/{spec['Name']}")
         return
-    _save_history(service, job_history_plan.after_run(history, version, has_finished=False))
+    job_history.record_start(service, spec)
     is_done = existing and update_plan.is_current(existing, spec) and await_end(spec["Name"])["Status"]["State"] == "complete"
     if not is_done:
         progress.step(f"{service.stack}: running {service.name}")
@@ -107,8 +82,9 @@ def run_once(service: Service, spec: Json, *, again: bool = False) -> None:
     task = _await_job(service, spec["Name"])
     error = None if task["Status"]["State"] == "complete" else services.failure(service, task, verdicts.describe(task))
     if not error:
-        _save_history(service, job_history_plan.after_run(history, version, has_finished=True))
-        records.put("job", digest, "done", service.stack)
+        job_history.record_finish(service, spec)
+        if again:
+            job_history.forget_newer(service, spec)
         logs.keep(service, task, logs.read(service, task), has_failed=False)
     # Swarm could run it again when a node is replaced.
     docker.remove_unused(f"/services/{spec['Name']}")
