@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, ensure};
+use windlass_model::model::stack::Service;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Text};
 
@@ -112,5 +113,19 @@ pub(crate) fn plan(
     };
     derive::apply(draft, files, &difference)?;
     former_secrets::review(draft, &old, &dotenv, &values)?;
-    Ok(new.services)
+    let after = draft.change.model()?;
+    let is_changed = |(name, service): &(&String, &Service)| {
+        let before = stack.services.get(*name);
+        !new.services.contains(name) && before.is_some_and(|it| !it.texts().eq(service.texts()))
+    };
+    let others = existing(&after, &old.name)?
+        .services
+        .iter()
+        .filter(is_changed);
+    Ok(new
+        .services
+        .iter()
+        .chain(others.map(|(name, _)| name))
+        .cloned()
+        .collect())
 }

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
+use windlass_model::model::compose_syntax::variables_in;
 use windlass_model::model::stack::{Interpolated, Stack};
 use windlass_model::model::{self, Model, ModelNamedSecretsExt as _, ModelStacksExt as _};
 use windlass_report::report::message::Text;
@@ -27,43 +28,123 @@ pub(super) fn set_at_origin(
     name: &str,
     value: &str,
 ) -> Result<bool> {
+    refuse_beside_file(stack, app, name)?;
+    match set_in_dotenv(draft, app, name, value)? {
+        Some(is_needed) => Ok(is_needed),
+        None => Ok(!set_for_clients(draft, stack, app, name, value)?),
+    }
+}
+
+/// An image that reads `NAME_FILE` ignores `NAME`, or refuses to start with both.
+fn refuse_beside_file(stack: &Stack, app: &AppDescription, name: &str) -> Result<()> {
+    let path = app.variables.get(&format!("{name}_FILE"));
+    let files = stack
+        .services
+        .get(app.main_service())
+        .into_iter()
+        .flat_map(|it| &it.files);
+    let mut texts = files
+        .filter(|file| Some(&file.target) == path)
+        .flat_map(|file| &file.text);
+    if let Some(secret) = texts.find_map(|text| text.references().next()) {
+        bail!(
+            "{} reads {name} from the file in {name}_FILE: change its value with `windlass secret edit {secret}`",
+            app.main_service()
+        );
+    }
+    Ok(())
+}
+
+/// Changes a variable of `.env` that the services get under another name. If so, returns whether
+/// they need it under its own name too.
+fn set_in_dotenv(
+    draft: &mut StackDraft<'_>,
+    app: &AppDescription,
+    name: &str,
+    value: &str,
+) -> Result<Option<bool>> {
     let mut files = ReleasedStack::open(&draft.change, &app.name)?;
-    if files.dotenv.assignments().any(|(other, _)| other == name)
-        && !structural(&files.compose, &files.dotenv).contains(name)
+    if files
+        .dotenv
+        .assignments()
+        .rfind(|(other, _)| other == name)
+        .is_none()
     {
-        let mut marked = draft.change.clone();
-        files.set_variable(&mut marked, name, MARKER);
-        let model = model::load_partly(marked.snapshot());
-        let marked = model.as_ref().and_then(|it| it.stack(&app.name));
-        let uses = marked
-            .map(|stack| uses(stack, |text| has_marker(stack, text)))
-            .unwrap_or_default();
-        let own = || uses.iter().filter(|it| app.services.contains(&it.service));
-        if own().any(|it| it.setting != name) {
-            files.set_variable(&mut draft.change, name, value);
-            let start = Text::fill("{} is a variable of .env, and so changes ", [name]);
-            draft.notes.push(
-                start
-                    .join(Text::list(uses.iter().map(ValueUse::words), 10))
-                    .ended(),
-            );
-            return Ok(app.has_variable(name) && own().all(|it| it.setting != name));
-        }
+        return Ok(None);
     }
-    let old = app
-        .variables
-        .get(name)
-        .filter(|_| stack.servers.contains_key(app.main_service()));
-    if let Some((old, secret)) = old.and_then(|old| Some((old, sole_secret(old)?)))
-        && sole_secret(value).is_some()
-        && model::server_passwords(&draft.before).contains(&secret)
+    let is_structural = structural(&files.compose, &files.dotenv).contains(name);
+    let mut marked = draft.change.clone();
+    files.set_variable(&mut marked, name, MARKER);
+    let model = model::load_partly(marked.snapshot());
+    let marked = model.as_ref().and_then(|it| it.stack(&app.name));
+    let uses = marked
+        .map(|stack| uses(stack, |text| has_marker(stack, text)))
+        .unwrap_or_default();
+    let (own, others): (Vec<_>, Vec<_>) = uses
+        .iter()
+        .partition(|it| app.services.contains(&it.service));
+    // An image's name or a build argument cannot hold a secret.
+    let is_possible = !is_structural || variables_in(value).next().is_none();
+    if is_possible && own.iter().any(|it| it.setting != name) {
+        files.set_variable(&mut draft.change, name, value);
+        let start = Text::fill("{} is a variable of .env, and so changes ", [name]);
+        let settings = Text::list(uses.iter().map(ValueUse::words), 10);
+        draft.notes.push(start.join(settings).ended());
+        return Ok(Some(
+            app.has_variable(name) && own.iter().all(|it| it.setting != name),
+        ));
+    }
+    let unchanged = own
+        .into_iter()
+        .filter(|it| it.setting != name)
+        .chain(others);
+    let mut unchanged = Vec::from_iter(unchanged.map(ValueUse::words));
+    unchanged.extend(is_structural.then(|| "the Compose file".to_owned()));
+    if !unchanged.is_empty() {
+        let start = Text::fill(
+            "stacks/{}/.env keeps its own value of {}, for ",
+            [&app.name, name],
+        );
+        draft
+            .notes
+            .push(start.join(Text::list(unchanged, 10)).ended());
+    }
+    Ok(None)
+}
+
+/// Gives a server's new password to its clients, and returns whether it has. A secret that is also
+/// a key, or the password of a second server, stays: `review` then names its users.
+fn set_for_clients(
+    draft: &mut StackDraft<'_>,
+    stack: &Stack,
+    app: &AppDescription,
+    name: &str,
+    value: &str,
+) -> Result<bool> {
+    let Some(secret) = app.variables.get(name).and_then(|old| sole_secret(old)) else {
+        return Ok(false);
+    };
+    let users = uses(stack, |text| text.references().any(|it| it == secret));
+    let servers = users
+        .iter()
+        .map(|it| &it.service)
+        .filter(|it| stack.servers.contains_key(*it));
+    if sole_secret(value).is_none()
+        || !BTreeSet::from_iter(servers)
+            .into_iter()
+            .eq([app.main_service()])
+        || !model::server_passwords(&draft.before).contains(&secret)
+        || model::uses_beyond_logins(&draft.before).contains_key(&secret)
     {
-        let changed = stack_values::rewrite(draft, |it| Some(it.text.replace(old, value)))?;
-        let note = "The stack's clients get the database's new password too.";
-        draft.notes.push(note.into());
-        return Ok(changed.is_empty());
+        return Ok(false);
     }
-    Ok(true)
+    let old = format!("${{{secret}}}");
+    let changed = stack_values::rewrite(draft, |it| Some(it.text.replace(&old, value)))?;
+    let settings = Text::list(users.iter().map(ValueUse::words), 10);
+    draft
+        .notes
+        .push(Text::from("The new password is in ").join(settings).ended());
+    Ok(!changed.is_empty())
 }
 
 fn has_marker(stack: &Stack, text: &Interpolated) -> bool {
@@ -127,11 +208,11 @@ pub(super) fn review(
         let users = users_of(&after, &old.name, &secret);
         if !users.is_empty() {
             let start = Text::fill("The former value of {} is still in ", [name]);
-            let end = ". If these need the new one, enter it with `windlass secret edit {}`.";
+            let end = ". If all of these need the new one, enter it with `windlass secret edit {}`. Otherwise give single ones {} with `windlass app env`.";
             draft.warnings.push(
                 start
                     .join(Text::list(users, 10))
-                    .join(Text::fill(end, [secret])),
+                    .join(Text::fill(end, [&secret, value])),
             );
         }
     }

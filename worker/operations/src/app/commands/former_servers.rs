@@ -15,6 +15,7 @@ use crate::app::words::{has_word, is_match};
 use crate::shell_word::quoted;
 
 const URL: &str = "DATABASE_URL";
+const HOST: &str = "HOST HOSTNAME SERVER";
 
 /// The addresses that the new servers replace, by their variables. One that may lead to data is refused.
 pub(super) fn replaced_addresses(
@@ -118,7 +119,7 @@ impl NewDatabase<'_> {
         }
     }
 
-    /// Returns whether the variables of the new `login` would replace one that may lead to data.
+    /// Returns whether the application may have data in another database.
     fn warn_of_other_databases(
         &self,
         draft: &mut StackDraft<'_>,
@@ -127,37 +128,48 @@ impl NewDatabase<'_> {
     ) -> bool {
         let mut others = self.image.map(BuildStage::environment).unwrap_or_default();
         others.extend(variables(self.stack, self.old));
-        others.retain(|name, value| name != URL && names_database(name, value));
-        let replaces_data = others.iter().any(|(name, value)| {
-            let value = revealed(draft.session, &draft.change, self.stack, value);
-            login.contains_key(name)
-                && value.is_none_or(|it| !leads_nowhere(&draft.before, self.stack, &it))
-        });
-        let assignments = login
+        others.retain(|name, value| name != URL && !value.is_empty());
+        // Without a variable for the address, the code may have it, and only the login shows.
+        let has_address = others
             .iter()
-            .map(|(name, value)| quoted(&format!("{name}={value}")));
-        let assignments = Vec::from_iter(assignments).join(" ");
+            .any(|(name, value)| names_database(name, value));
+        others.retain(|name, value| match has_address {
+            true => names_database(name, value) && value != "db",
+            false => login.contains_key(name) && has_word("PASS PASSWORD", name),
+        });
+        let leads_to_data = |(name, value): (&String, &String)| {
+            let value = revealed(draft.session, &draft.change, self.stack, value);
+            !names_database(name, "")
+                || value.is_none_or(|it| !leads_nowhere(&draft.before, self.stack, &it))
+        };
+        let has_data = others.iter().any(leads_to_data);
+        let withheld = login.iter().filter(|_| has_data);
+        let withheld =
+            Vec::from_iter(withheld.map(|(name, value)| quoted(&format!("{name}={value}"))));
         for (name, value) in &others {
-            let arguments = match url.filter(|_| value.contains("://")) {
-                _ if login.contains_key(name) && replaces_data => assignments.clone(),
-                _ if login.contains_key(name) => continue,
-                Some(url) => format!("'{name}={url}'"),
-                None => format!("{name}=VALUE"),
+            let own = match url.filter(|_| value.contains("://")) {
+                _ if login.contains_key(name) && !has_data => continue,
+                _ if login.contains_key(name) => None,
+                Some(url) => Some(format!("'{name}={url}'")),
+                None if has_word(HOST, name) && !login.is_empty() => Some(format!("{name}=db")),
+                None => Some(format!("{name}=VALUE")),
             };
+            let arguments = Vec::from_iter(own.into_iter().chain(withheld.clone())).join(" ");
             let words = "{} still names another database, which the application may go on using. To use the new, empty one, run `windlass app env {} {}`.";
             draft
                 .warnings
                 .push(Text::fill(words, [name, &self.old.name, &arguments]));
         }
-        replaces_data
+        has_data
     }
 }
 
-/// Whether the variable has the address or the file of a database other than `db`.
+/// Whether the variable has the address or the file of a database.
 fn names_database(name: &str, value: &str) -> bool {
     let is_address = name == "PGHOST"
-        || has_word("DB DATABASE MARIADB MYSQL POSTGRES POSTGRESQL", name)
-            && has_word("DSN HOST URI URL", name);
-    let is_file = is_match(r"(?i)sqlite|\.db(\?|\z)", value) && !name.contains("GEO");
-    !value.is_empty() && value != "db" && (is_address || is_file)
+        || has_word(
+            "DB DATABASE DATASOURCE MARIADB MYSQL POSTGRES POSTGRESQL SQL",
+            name,
+        ) && (has_word("DSN URI URL", name) || has_word(HOST, name));
+    is_address || is_match(r"(?i)sqlite|\.db(\?|\z)", value) && !name.contains("GEO")
 }

@@ -111,11 +111,9 @@ fn about_jobs(change: &RepoChange, stack: &Stack) -> Option<Text> {
         .filter(|(_, it)| it.kind == ServiceKind::Job);
     let jobs = Vec::from_iter(jobs.map(|(name, _)| name));
     let words = match placement::has_feature(change, "job_history") {
-        true => {
-            "These jobs do not run again for this version, if they have run for it and for a newer one: "
-        }
+        true => "The nodes skip these jobs, if they remember having run them for this version: ",
         false => {
-            "Run `windlass component update` and push that first. Until then, a changed variable runs these older jobs against the newer data: "
+            "The component stacks is too old to skip jobs. If a variable has changed, these run against the newer data, unless you replace their command until the next release, as with `app set --migrate true`: "
         }
     };
     (!jobs.is_empty()).then(|| Text::told(words).join(Text::list(jobs, 5)).ended())

@@ -74,6 +74,8 @@ fn choose_order(
         {
             updates.shift_remove("order");
             document::rewrite(compose, &desired)?;
+            let words = "{} no longer has `order: start-first`, because two containers may be unable to share the new volume.";
+            draft.notes.push(Text::fill(words, [name]));
         }
     }
     Ok(())

@@ -32,7 +32,7 @@ pub(super) fn derive(draft: &mut StackDraft<'_>, difference: &Difference<'_>) ->
         } else if !(is_server && move_mount(&mut draft.compose, &own, volume)?) {
             if let Some(stack) = difference.existing {
                 refuse_hiding(stack, main, &mounts, volume)?;
-                draft.notes.extend(notes(stack, volume));
+                draft.notes.extend(notes(stack, main, volume));
             }
             mount(&mut draft.compose, &users, volume)?;
         }
@@ -134,12 +134,21 @@ fn refuse_hiding(
     Ok(())
 }
 
-fn notes(stack: &Stack, AppVolume { source, path }: &AppVolume) -> Vec<Text> {
+fn notes(stack: &Stack, main: &str, volume: &AppVolume) -> Vec<Text> {
+    let AppVolume { source, path } = volume;
+    let has_unknown_user = stack.services.get(main).is_some_and(|service| {
+        service.user.is_none()
+            && stack.build_of(service).is_none()
+            && !stack.servers.contains_key(main)
+    });
     let words = "{} keeps {} from now on. If a running container has data there, the roll is refused until you run `windlass run stacks move {}`.";
     let mut notes = vec![Text::fill(words, [source, path, &stack.name])];
     if source.starts_with('.') {
         let words = "{} is a data folder, which belongs to the container's user, and starts without the image's files.";
         notes.push(Text::fill(words, [source]));
+    } else if has_unknown_user {
+        let words = "If the image runs without root and lacks that folder, it cannot write there: then repeat this command with `--volume ./{}:{}`.";
+        notes.push(Text::fill(words, [source, path]));
     }
     notes
 }

@@ -28,6 +28,8 @@ use crate::test_checkout;
 /// Paths in the application's repository, with their contents. Without any, it is an image.
 pub(super) type Sources = [(&'static str, &'static str)];
 
+pub(super) const COMPOSE: &str = "stacks/shop/compose.yaml";
+
 pub(super) const IMAGE: &Sources = &[];
 pub(super) const LARAVEL: &Sources = &[
     (

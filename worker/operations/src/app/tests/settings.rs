@@ -3,10 +3,10 @@
 use serde_json::json;
 use windlass_model::model::stack::ServiceKind;
 
-use super::cluster::{Cluster, IMAGE, LARAVEL, Outcome};
+use super::cluster::{COMPOSE, Cluster, IMAGE, LARAVEL, Outcome};
+use crate::app::env::VariableChanges;
 use crate::app::{AppDatabase, AppRedis, AppSettings, AppVolume, DatabaseOption};
 
-const COMPOSE: &str = "stacks/shop/compose.yaml";
 const SITE: &str = "sites/shop.yaml";
 const TWO_IMAGES: &str = "services:
   web:   # the shop itself
@@ -95,6 +95,45 @@ fn a_database_brings_the_variables_and_the_migration_of_the_framework() {
     assert_eq!(cluster.secret_of("web", "DB_PASSWORD"), "shop_db");
     assert!(cluster.text(COMPOSE).contains("artisan migrate"));
     assert!(refusal(&cluster, |it| it.database = Some(postgres)).contains("would start empty"));
+}
+
+#[test]
+fn a_database_takes_no_variables_from_one_that_may_have_data() {
+    let settings =
+        "import os\nDATABASES = [os.environ.get('SQL_HOST'), os.environ.get('SQL_PASSWORD')]\n";
+    let sources = [
+        (
+            "Dockerfile",
+            "FROM python:3.13\nCOPY . .\nEXPOSE 80\nCMD [\"serve\"]\n",
+        ),
+        ("manage.py", "import django\n"),
+        ("shop/settings.py", settings),
+    ];
+    for (name, value, is_kept) in [
+        ("SQL_HOST", "rows.example.net", true),
+        ("POSTGRES_SERVER", "rows.example.net", true),
+        ("SQL_PASSWORD", "first", true),
+        ("SQL_HOST", "localhost", false),
+    ] {
+        let cluster = Cluster::new(&sources);
+        let without = AppSettings {
+            database: Some(DatabaseOption::None),
+            ..AppSettings::default()
+        };
+        cluster.add(without).unwrap();
+        let mut changes = VariableChanges::default();
+        changes.set.plain.push((name.into(), value.into()));
+        cluster.env(&changes).unwrap();
+        let postgres = DatabaseOption::Kind(AppDatabase::Postgres);
+        let remarks = set(&cluster, |it| it.database = Some(postgres)).remarks;
+        let seen = [
+            cluster.variable("web", name).unwrap() == value,
+            cluster.variable("web", "SQL_HOST").as_deref() != Some("db"),
+            !cluster.stack().services.contains_key("migrate"),
+            remarks.contains("SQL_HOST=db"),
+        ];
+        assert_eq!(seen, [is_kept; 4], "{name}={value}: {remarks}");
+    }
 }
 
 #[test]

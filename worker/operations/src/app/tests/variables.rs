@@ -2,7 +2,7 @@
 
 use windlass_model::secrets::SecretText;
 
-use super::cluster::{Cluster, IMAGE, Sources};
+use super::cluster::{COMPOSE, Cluster, IMAGE, Sources};
 use crate::app::env::VariableChanges;
 
 const SHARED_VALUES: &Sources = &[
@@ -103,5 +103,70 @@ fn another_application_that_keeps_the_former_secret_is_named() {
     assert!(
         remarks.contains(&format!("windlass secret edit {name}")),
         "{remarks}"
+    );
+}
+
+#[test]
+fn a_password_that_is_also_a_key_changes_only_for_the_server() {
+    let cluster = Cluster::with(SHARED_VALUES);
+    let compose = cluster
+        .text(COMPOSE)
+        .replace("${SIGNING_KEY}", "${DB_PASSWORD}");
+    cluster.write(COMPOSE, &compose);
+    let key = cluster.variable("web", "SHOP_SIGNING_KEY");
+    let outcome = cluster
+        .env(&secret(Some("db"), "POSTGRES_PASSWORD", "new"))
+        .unwrap();
+    assert_eq!(cluster.variable("db", "POSTGRES_PASSWORD").unwrap(), "new");
+    assert_eq!(cluster.variable("web", "SHOP_SIGNING_KEY"), key);
+    let users = "is still in DATABASE_URL of web and SHOP_SIGNING_KEY of web";
+    assert!(outcome.remarks.contains(users), "{}", outcome.remarks);
+}
+
+#[test]
+fn the_env_file_changes_for_a_build_too_and_other_users_are_named() {
+    let compose = "services:
+  web: { build: { context: ., args: { NAME: \"${TITLE}\" } }, environment: [\"HEADING=${TITLE}\"] }
+  mailer: { image: \"acme/mailer:1\", environment: [\"MAILER_MODE=${MODE}\"] }
+";
+    let cluster = Cluster::with(&[
+        ("compose.yaml", compose),
+        ("Dockerfile", "FROM node:22\nARG NAME\nEXPOSE 80\n"),
+        (".env", "TITLE=Old\nMODE=slow\n"),
+    ]);
+    let mut changes = VariableChanges::default();
+    changes.set.plain = vec![
+        ("TITLE".into(), "New".into()),
+        ("MODE".into(), "fast".into()),
+    ];
+    let remarks = cluster.env(&changes).unwrap().remarks;
+    assert_eq!(cluster.variable("web", "HEADING").unwrap(), "New");
+    assert!(
+        cluster
+            .stack()
+            .builds
+            .values()
+            .all(|it| it.settings.args["NAME"] == "New")
+    );
+    assert_eq!(cluster.variable("mailer", "MAILER_MODE").unwrap(), "slow");
+    assert!(
+        remarks.contains("own value of MODE, for MAILER_MODE of mailer"),
+        "{remarks}"
+    );
+}
+
+#[test]
+fn a_value_that_comes_from_a_file_is_not_set_beside_it() {
+    let compose = "services:
+  web: { image: \"acme/shop:1\", ports: [\"80:80\"], secrets: [token], environment: [TOKEN_FILE=/run/secrets/token] }
+secrets: { token: { file: token.txt } }
+";
+    let cluster = Cluster::with(&[("compose.yaml", compose), ("token.txt", "first\n")]);
+    let error = cluster.env(&secret(None, "TOKEN", "second")).unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .contains("windlass secret edit shop_token"),
+        "{error}"
     );
 }
