@@ -113,6 +113,7 @@ settings_volumes() {
     said 'Each release interrupts web'
     compose '"data:/app/data"'
     refused 'would hide the code' app set --volume code:/app
+    refused 'a folder below' app set --volume all:/
     refused 'already keeps' app set --volume inner:/app/data/inner
     refused 'windlass run stacks move' app set --volume other:/app/data
     refused 'another name' app set --volume data:/other
@@ -126,20 +127,6 @@ settings_volumes() {
     release ./shop
     twice --volume uploads:/uploads
     compose ./volumes/uploads:/uploads
-}
-
-settings_volumes_over_copied_files() {
-    printf 'FROM node:22 AS build\nCOPY . /src\nFROM node:22\nWORKDIR /app\nCOPY --from=build /src /app\nEXPOSE 3000\nCMD ["node", "."]\n' | put shop/Dockerfile
-    echo | put shop/lib/main.js
-    echo | put shop/files/.gitkeep
-    commit shop
-    add shop
-    refused 'would hide the code' app set --volume code:/app
-    refused 'a folder below' app set --volume all:/
-    app set --volume my_files:/app/files
-    unsaid 'puts files'
-    app set --volume lib:/app/lib
-    said 'puts files into /app/lib'
 }
 
 settings_volumes_as_check_advises() {
@@ -184,22 +171,6 @@ settings_a_database_beside_sqlite() {
     variables 'STORE web postgresql://shop:${shop_db}@db/shop'
 }
 
-settings_a_password_needs_certificates() {
-    refused 'windlass help certificates' add acme/shop:1 --port 80 --password
-    add acme/shop:1 --port 80
-    refused 'windlass help certificates' app set --password
-}
-
-settings_a_password_turns_on_https() {
-    with_tls
-    add acme/shop:1 --port 80 -e APP_URL=http://shop.example.org/a -e 'OTHERS=http://shop.example.org:81 http://shop.example.org.uk'
-    sed -i /^tls:/d cluster/sites/shop.yaml
-    commit cluster
-    twice --password --host new.example.org
-    has sites/shop.yaml 'tls: true' auth:
-    variables 'APP_URL web https://new.example.org/a' 'http://new.example.org:81 http://shop.example.org.uk'
-}
-
 staging_of_an_image_has_no_branch() {
     echo 'services: { web: { image: "acme/shop:1", ports: ["80:80"] } }' | put shop/compose.yaml
     commit shop
@@ -208,25 +179,6 @@ staging_of_an_image_has_no_branch() {
     add checkout --name shop --follow
     release 2
     compose acme/shop:2
-}
-
-settings_servers_and_migration() {
-    node 2
-    node 3
-    sed -i 's/order: .*/order: [vps1, vps2, vps3]/' cluster/cluster.yaml
-    commit cluster
-    add acme/shop:1 --port 80 -e DATABASE_URL=mysql+pymysql://localhost/shop -e BROKER=redis://localhost:6379/2 -e CACHE=redis://cache.example.net
-    twice --database --valkey --migrate 'migrate && seed' --volume files:/files --node vps2
-    variables 'DATABASE_URL migrate, web mysql+pymysql://shop:${shop_db}@db/shop' redis://redis:6379/0 redis://redis:6379/2 cache.example.net
-    compose valkey/valkey 'valkey-cli, -e, ping' 'x-node: vps2' service_completed_successfully
-    has secrets/shop_db.age AGE
-    has nodes/vps1.yaml galera
-    twice --migrate 'migrate --all'
-    lacks seed
-    refused 'Change the engine' app set --database postgres-cluster
-    refused 'removes no database' app set --database none
-    refused 'may not read its data' app set --redis
-    [ "$(grep -c '<<: \*app' cluster/stacks/shop/compose.yaml)" = 2 ]
 }
 
 settings_the_engine_of_a_local_address() {
@@ -244,7 +196,7 @@ settings_beside_a_compose_file() {
     variables redis://redis:6379/0
     refused 'windlass app env shop --unset DATABASE_URL' app set --database postgres
     app env --unset DATABASE_URL
-    twice --database postgres --migrate up --volume files:/files
+    twice --database postgres --migrate up --volume files:/files --node vps1
     app set --database
     said 'Nothing has changed'
     refused 'windlass run stacks move-database shop' app set --database postgres-cluster

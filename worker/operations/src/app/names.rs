@@ -32,7 +32,7 @@ pub(crate) fn folder_of(file: &Path) -> &Path {
     parent.unwrap_or_else(|| Path::new("."))
 }
 
-/// Without `.`, and without `..` where a folder precedes it.
+/// The path without `.`, and without `..` where a folder precedes it.
 pub(crate) fn normalized(path: &Path) -> PathBuf {
     let mut result = PathBuf::new();
     for part in path.components() {

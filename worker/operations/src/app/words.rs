@@ -35,7 +35,7 @@ pub(crate) fn is_match(pattern: &str, text: &str) -> bool {
     compiled(pattern).is_some_and(|regex| regex.is_match(text.as_bytes()))
 }
 
-/// For each match, the template with `$1` and so on filled in.
+/// Fills `$1` and so on into the template, once for each match.
 pub(crate) fn find_all(pattern: &str, text: &str, template: &str) -> Vec<String> {
     let regex = compiled(pattern);
     let matches = regex

@@ -17,7 +17,7 @@ use crate::setup::change::RepoChange;
 use crate::setup::git;
 use crate::shell_word::quoted;
 
-/// In the checkout's Git configuration, which a push cannot change.
+/// The Git setting that names the cluster. A push cannot change the checkout's settings.
 const SETTING: &str = "windlass.cluster";
 
 pub fn remembered_cluster() -> Option<PathBuf> {

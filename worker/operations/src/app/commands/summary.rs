@@ -1,4 +1,4 @@
-//! Tells the owner what a command has understood, which data is not kept, and which releases interrupt the site.
+//! Tells the owner what a command has understood, which data has no volume, and which releases interrupt the site.
 
 use std::fmt::Write as _;
 use std::path::Path;

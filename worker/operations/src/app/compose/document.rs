@@ -95,7 +95,7 @@ fn edited(text: &str, path: &[&str], value: Option<&Value>) -> Option<String> {
     })
 }
 
-/// As one line of YAML.
+/// Writes the value as one line of YAML.
 pub(crate) fn flow(value: &Value) -> String {
     match value {
         Value::Object(entries) => map(entries

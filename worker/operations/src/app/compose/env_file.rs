@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, Result};
 use windlass_model::model::compose_syntax::{expanded, first_assignment};
 
-/// Enough for a private key with its certificates.
+/// This limit is enough for a private key with its certificates.
 const MOST_LINES_OF_A_VALUE: usize = 500;
 
 #[derive(Default)]
@@ -50,7 +50,7 @@ impl EnvFile {
         self.entries.iter().flat_map(|entry| &entry.assignment)
     }
 
-    /// Without those that need a secret.
+    /// The variables' values, without those that need a secret.
     pub(crate) fn values(&self) -> BTreeMap<String, String> {
         let mut values = BTreeMap::new();
         for (name, value) in self.assignments() {

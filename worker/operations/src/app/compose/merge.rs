@@ -22,8 +22,9 @@ const SHARED: [&str; 4] = ["build", "image", "environment", "env_file"];
 
 /// Returns the new stack, and the keys that keep its value although the application changed them.
 pub(crate) fn stack(base: &Value, theirs: &Value, ours: &Value) -> (Value, Vec<String>) {
-    let mut kept = Vec::new();
-    let mut result = merged(&[], [base, theirs, ours].map(Some), &mut kept).unwrap_or_default();
+    let mut conflicts = Vec::new();
+    let mut result =
+        merged(&[], [base, theirs, ours].map(Some), &mut conflicts).unwrap_or_default();
     let [base, theirs, ours] = [base, theirs, ours].map(|file| pairs(&file["services"]));
     for (name, new) in theirs.iter().filter(|(name, _)| !ours.contains_key(*name)) {
         let Some(service) = result["services"]
@@ -46,7 +47,7 @@ pub(crate) fn stack(base: &Value, theirs: &Value, ours: &Value) -> (Value, Vec<S
                 let value = merged(
                     &["services", name, key],
                     [old, new, adapted].map(|it| it.get(key)),
-                    &mut kept,
+                    &mut conflicts,
                 );
                 service.extend(value.map(|value| (key.to_owned(), value)));
             }
@@ -67,10 +68,10 @@ pub(crate) fn stack(base: &Value, theirs: &Value, ours: &Value) -> (Value, Vec<S
             }
         }
     }
-    (result, kept)
+    (result, conflicts)
 }
 
-fn merged(path: &[&str], sides: [Option<&Value>; 3], kept: &mut Vec<String>) -> Option<Value> {
+fn merged(path: &[&str], sides: [Option<&Value>; 3], conflicts: &mut Vec<String>) -> Option<Value> {
     let [base, theirs, ours] = sides;
     let key = path.last().copied().unwrap_or_default();
     // The stack's text may still refer to an anchor that the application has dropped.
@@ -95,7 +96,7 @@ fn merged(path: &[&str], sides: [Option<&Value>; 3], kept: &mut Vec<String>) -> 
             let sides = [&base, &theirs, &ours].map(|side| side.get(key));
             Some((
                 key.as_str(),
-                merged(&[path, &[key.as_str()]].concat(), sides, kept)?,
+                merged(&[path, &[key.as_str()]].concat(), sides, conflicts)?,
             ))
         })));
     }
@@ -122,7 +123,7 @@ fn merged(path: &[&str], sides: [Option<&Value>; 3], kept: &mut Vec<String>) -> 
                 .collect(),
         );
     }
-    kept.push(path.join("."));
+    conflicts.push(path.join("."));
     ours.cloned()
 }
 

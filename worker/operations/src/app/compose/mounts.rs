@@ -48,7 +48,7 @@ impl WrittenMount {
         !self.source.starts_with(['.', '/', '~'])
     }
 
-    /// For `ComposeFile::replace`: the change that mounts the source at this path instead.
+    /// The change for `ComposeFile::replace` that mounts the source at this path instead.
     pub(crate) fn moved_to(&self, path: &str) -> (Written, String) {
         if let Some(target) = self.item.get("target") {
             return (target.clone(), literal(path));
@@ -58,7 +58,7 @@ impl WrittenMount {
         (self.item.clone(), literal(&text))
     }
 
-    /// For `ComposeFile::replace`: the changes that mount this folder instead.
+    /// The changes for `ComposeFile::replace` that mount this folder instead.
     pub(crate) fn changed_to(&self, folder: &str) -> Vec<(Written, String)> {
         if !self.item.is_map() {
             let text = literal(&format!("{folder}:{}", self.rest));

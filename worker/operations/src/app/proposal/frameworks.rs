@@ -40,7 +40,7 @@ pub(super) enum Topic {
     FirstPage,
     /// The name of an engine or driver.
     Database,
-    /// Of `DATABASE_URL`.
+    /// The scheme that `DATABASE_URL` needs.
     Scheme,
     /// It is passed in `NAME_DATABASE_URL`.
     FurtherDatabase,

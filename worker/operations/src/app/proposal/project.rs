@@ -25,7 +25,7 @@ pub(super) const UNKNOWN: &str = "?";
 
 pub(crate) struct AppProject {
     pub(crate) compose: ComposeFile,
-    /// By their paths from `dir`. `.env` is always among them.
+    /// The env files, by their paths from `dir`. `.env` is always among them.
     pub(crate) env_files: BTreeMap<PathBuf, ProjectEnv>,
     pub(super) dir: PathBuf,
     /// The Compose file, Dockerfile or image, for the table.

@@ -22,7 +22,7 @@ pub(super) struct ProjectService {
     pub(super) keys: Written,
     /// The image that it runs, or that its own descends from.
     pub(super) base: String,
-    /// Equal for the services that run the same image.
+    /// A text that is equal for the services that run the same image.
     pub(super) identity: String,
     pub(super) is_built: bool,
     /// The Dockerfile, and its name for messages.

@@ -19,7 +19,7 @@ use crate::app::words::{find, is_match};
 const SQLITE_FILE: &str =
     r"\A(?:\S*sqlite[\w+]*:(?:///)?|file:)?([\w./-]+\.(?:db|sqlite3?))(?:\?.*)?\z";
 
-/// Returns whether an SQLite database is kept.
+/// Returns whether an SQLite database has a volume.
 pub(super) fn propose(
     project: &AppProject,
     application: &ProjectService,

@@ -17,7 +17,7 @@ const LOCAL_HOST: &str = r"(\.?localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\]|host\.d
 pub(super) enum VariableRole {
     /// The application signs with it, and cannot do without.
     OwnKey,
-    /// Probably the same, but it may be optional.
+    /// The application probably signs with it too, but it may be optional.
     OtherKey,
     /// A person logs in with it.
     Login,

@@ -36,7 +36,7 @@ pub(super) struct ValueReview<'a> {
     pub(super) proposal: &'a mut AppProposal,
     /// The passwords that both a backend and a client get from variables, and that can so be replaced.
     shared: BTreeSet<String>,
-    /// Those of them that are also the name of a user or database.
+    /// The shared passwords that are also the name of a user or database.
     guessable: BTreeSet<String>,
     /// The passwords that backends get.
     of_servers: BTreeSet<String>,
@@ -417,7 +417,7 @@ impl<'a> ValueReview<'a> {
         Some(better.to_owned())
     }
 
-    /// With the separator that the code or the former value has.
+    /// Lists the site's hosts, with the separator that the code or the former value has.
     fn allowed_hosts(&self, value: &str) -> String {
         let split = find(
             r#"(?i)ALLOWED_HOSTS.*\.split\((?:["']([,; ])["'])?\)"#,

@@ -26,7 +26,7 @@ const OF_GIT: [&str; 3] = [".git", ".gitattributes", ".gitmodules"];
 /// What becomes of a build context that is a commit.
 #[derive(Clone, Default)]
 pub(crate) enum SourceStorage {
-    /// In this repository.
+    /// Sources are stored in the repository at this path.
     Stored(PathBuf),
     #[default]
     Copied,
@@ -63,7 +63,7 @@ pub(crate) struct FolderCopy {
     /// Files whose bytes or executable bit the copy changes.
     altered: BTreeSet<String>,
     lost_links: BTreeSet<String>,
-    /// By their paths in the stack's folder.
+    /// The copied files, by their paths in the stack's folder.
     pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// Canonical paths that a folder around them is copied without.
     pub(crate) excluded: Vec<PathBuf>,

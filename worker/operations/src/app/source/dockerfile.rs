@@ -25,7 +25,7 @@ pub(crate) struct BuildStage {
     pub(crate) tcp_ports: Vec<u16>,
     pub(crate) volumes: Vec<String>,
     pub(crate) workdir: Option<PathBuf>,
-    /// Where it has the whole context.
+    /// The folder into which the stage copies the whole context.
     pub(crate) context_at: Option<PathBuf>,
     pub(crate) user: String,
     pub(crate) entrypoint: String,

@@ -14,7 +14,7 @@ use crate::setup::git;
 pub(crate) const TOO_LARGE: &str = "list what the image does not need in .dockerignore, or commit the sources in a Git repository of their own";
 const CREDENTIALS: &str =
     ".aws .envrc .envs .git-credentials .kamal .netrc .pgpass .pypirc .ssh master.key";
-/// As in `env.production` or `live.env.bak`, but not `env.py`.
+/// The words that make `env` a credentials file, as in `env.production` or `live.env.bak`, but not `env.py`.
 const AFTER_ENV: [&str; 7] = [
     "backup",
     "bak",
@@ -25,7 +25,7 @@ const AFTER_ENV: [&str; 7] = [
     "staging",
 ];
 
-/// With the line ends that the repository will have.
+/// Reads a file with the line ends that the repository will have.
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>> {
     let shown = path.display();
     let found = path
@@ -67,7 +67,7 @@ fn git_files(dir: &Path, options: &[&str]) -> Result<String> {
     git::elsewhere(dir, &[&alone[..], LIST, options].concat())
 }
 
-/// Only for a note, so a failure of Git does not count.
+/// The paths that Git ignores. They are only for a note, so a failure of Git does not count.
 pub(crate) fn ignored(dir: &Path) -> Vec<String> {
     let printed = git_files(dir, &["--ignored", "--directory"]).unwrap_or_default();
     printed.split_terminator('\0').map(str::to_owned).collect()

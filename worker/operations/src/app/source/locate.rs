@@ -18,7 +18,7 @@ const NOT_FOR_PRODUCTION: &str = "ci cypress debug dev devcontainer development 
 pub(crate) const DEPLOYMENT_FOLDERS: &str = "compose container containers contrib deploy deployment docker dockerfiles infra ops packaging prod production";
 pub(crate) const DEVELOPMENT: &str = r"runserver|(run|yarn|pnpm|next) (start:)?dev\b|nodemon|settings\.(dev|local)|laravel/sail|sleep infinity";
 
-/// In the order of preference.
+/// The kinds of file that may describe an application, the preferred one first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum FileRank {
     UsualCompose,

@@ -41,7 +41,7 @@ pub(crate) struct UsedPath {
     pub(crate) user: String,
     pub(crate) node: Written,
     pub(crate) from: PathBuf,
-    /// Within the stack's folder.
+    /// The path within the stack's folder.
     pub(crate) to: String,
     /// The node's new text, if the path changes.
     pub(crate) rewritten: Option<String>,
@@ -86,7 +86,7 @@ pub(crate) fn read_env(path: &Path) -> Result<EnvFile> {
 /// `dir` has the Compose file.
 pub(crate) fn used(compose: &ComposeFile, dir: &Path) -> Vec<UsedPath> {
     let whole = |user: &str, node: &Written, usage| {
-        located(dir, user, node, (&compose.value(node)?, ""), usage)
+        located(dir, user, node, &compose.value(node)?, "", usage)
     };
     let mut all = Vec::new();
     for (name, service) in compose.services() {
@@ -133,7 +133,7 @@ fn built(compose: &ComposeFile, dir: &Path, name: &str, service: &Written) -> Op
     let has_recipe =
         build.get("dockerfile_inline").is_some() || dir.join(&path).join(&dockerfile).is_file();
     let usage = PathUse::Context { dockerfile };
-    located(dir, name, node, (&path, ""), usage)
+    located(dir, name, node, &path, "", usage)
         .filter(|_| has_recipe && GitContext::parse(&path).is_none())
 }
 
@@ -167,7 +167,7 @@ fn mounted(
         ]
         .iter()
         .any(|start| target.starts_with(start));
-    let mut path = located(dir, service, node, (source, rest), PathUse::Data)?;
+    let mut path = located(dir, service, node, source, rest, PathUse::Data)?;
     if built.is_some_and(|built| built.to == path.to) {
         path.usage = PathUse::Sources;
     } else if path.from.is_file()
@@ -185,7 +185,8 @@ fn located(
     dir: &Path,
     user: &str,
     node: &Written,
-    (path, rest): (&str, &str),
+    path: &str,
+    suffix: &str,
     usage: PathUse,
 ) -> Option<UsedPath> {
     if path.starts_with(['/', '~']) {
@@ -212,7 +213,7 @@ fn located(
         user: user.to_owned(),
         node: node.clone(),
         from: dir.join(parts.join("/")),
-        rewritten: moves.then(|| literal(&format!("./{to}{rest}"))),
+        rewritten: moves.then(|| literal(&format!("./{to}{suffix}"))),
         to,
     })
 }
@@ -267,7 +268,7 @@ pub(crate) fn exclude_beside(dir: &Path, copy: &mut FolderCopy) {
 }
 
 impl UsedPath {
-    /// Also true for a service that only reads what another one writes.
+    /// Whether the path holds data, also if this service only reads what another one writes.
     pub(crate) fn is_data(&self, all: &[Self]) -> bool {
         let mut written = all.iter().filter(|other| other.usage == PathUse::Data);
         written.any(|other| self.from.starts_with(&other.from) && !self.from.is_file())

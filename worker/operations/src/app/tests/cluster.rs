@@ -149,6 +149,15 @@ impl Cluster {
         finish(draft)
     }
 
+    pub(super) fn assign(&self, values: &[(&str, &str)]) -> Outcome {
+        let mut changes = VariableChanges::default();
+        let values = values
+            .iter()
+            .map(|&(name, value)| (name.into(), value.into()));
+        changes.set.plain.extend(values);
+        self.env(&changes).unwrap()
+    }
+
     fn edit(&self) -> AppEdit<'_> {
         AppEdit {
             session: &self.session,

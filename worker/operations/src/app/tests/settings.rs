@@ -4,7 +4,6 @@ use serde_json::json;
 use windlass_model::model::stack::ServiceKind;
 
 use super::cluster::{COMPOSE, Cluster, IMAGE, LARAVEL, Outcome};
-use crate::app::env::VariableChanges;
 use crate::app::{AppDatabase, AppRedis, AppSettings, AppVolume, DatabaseOption};
 
 const SITE: &str = "sites/shop.yaml";
@@ -82,6 +81,78 @@ fn a_password_is_encrypted_and_required() {
 }
 
 #[test]
+fn a_password_needs_certificates() {
+    let cluster = Cluster::new(IMAGE);
+    cluster.write(
+        "cluster.yaml",
+        &cluster.text("cluster.yaml").replace("acme:", "# acme:"),
+    );
+    let error = cluster.add(settings(|it| it.password = true)).unwrap_err();
+    assert!(error.to_string().contains("windlass help certificates"));
+    cluster.add(AppSettings::default()).unwrap();
+    assert!(refusal(&cluster, |it| it.password = true).contains("windlass help certificates"));
+}
+
+#[test]
+fn a_password_turns_on_https() {
+    let cluster = Cluster::with(IMAGE);
+    cluster.write(SITE, &cluster.text(SITE).replace("tls: true", ""));
+    cluster.assign(&[
+        ("APP_URL", "http://shop.example.org/a"),
+        (
+            "OTHERS",
+            "http://shop.example.org:81 http://shop.example.org.uk",
+        ),
+    ]);
+    set(&cluster, |it| {
+        it.password = true;
+        it.hosts = vec!["new.example.org".parse().unwrap()];
+    });
+    assert!(cluster.text(SITE).contains("tls: true"));
+    let values = ["APP_URL", "OTHERS"].map(|it| cluster.variable("web", it).unwrap());
+    assert_eq!(
+        values,
+        [
+            "https://new.example.org/a",
+            "http://new.example.org:81 http://shop.example.org.uk"
+        ]
+    );
+}
+
+#[test]
+fn new_servers_replace_only_the_addresses_that_lead_nowhere() {
+    let cluster = Cluster::with(IMAGE);
+    cluster.assign(&[
+        ("DATABASE_URL", "mysql+pymysql://localhost/shop"),
+        ("BROKER", "redis://localhost:6379/2"),
+        ("CACHE", "redis://cache.example.net"),
+    ]);
+    set(&cluster, |it| {
+        it.database = Some(DatabaseOption::Any);
+        it.redis = Some(AppRedis::Valkey);
+        it.migrate = Some("up".into());
+    });
+    let variables = &cluster.stack().services["migrate"].environment;
+    let expected = [
+        "mysql+pymysql://shop:${shop_db}@db/shop",
+        "redis://redis:6379/2",
+        "redis://cache.example.net",
+    ];
+    assert_eq!(
+        ["DATABASE_URL", "BROKER", "CACHE"].map(|it| variables[it].as_str()),
+        expected
+    );
+    assert!(cluster.text("nodes/vps1.yaml").contains("galera"));
+    assert_eq!(cluster.text(COMPOSE).matches("<<: *app").count(), 2);
+    let postgres = DatabaseOption::Kind(AppDatabase::PostgresCluster);
+    assert!(refusal(&cluster, |it| it.database = Some(postgres)).contains("Change the engine"));
+    assert!(
+        refusal(&cluster, |it| it.database = Some(DatabaseOption::None))
+            .contains("removes no database")
+    );
+}
+
+#[test]
 fn a_database_brings_the_variables_and_the_migration_of_the_framework() {
     let cluster = Cluster::with(LARAVEL);
     let [mariadb, postgres] =
@@ -121,9 +192,7 @@ fn a_database_takes_no_variables_from_one_that_may_have_data() {
             ..AppSettings::default()
         };
         cluster.add(without).unwrap();
-        let mut changes = VariableChanges::default();
-        changes.set.plain.push((name.into(), value.into()));
-        cluster.env(&changes).unwrap();
+        cluster.assign(&[(name, value)]);
         let postgres = DatabaseOption::Kind(AppDatabase::Postgres);
         let remarks = set(&cluster, |it| it.database = Some(postgres)).remarks;
         let seen = [
@@ -199,6 +268,24 @@ fn a_volume_is_on_the_chosen_node_and_hides_no_other() {
     assert!(
         refusal(&cluster, |it| it.volumes = volume("other", "/data")).contains("would start empty")
     );
+}
+
+#[test]
+fn a_volume_does_not_hide_copied_files_silently() {
+    let dockerfile = "FROM node:22 AS build\nCOPY . /src\nFROM node:22\nWORKDIR /app\nCOPY --from=build /src /app\nEXPOSE 3000\nCMD [\"node\", \".\"]\n";
+    let cluster = Cluster::with(&[
+        ("Dockerfile", dockerfile),
+        ("lib/main.js", ""),
+        ("files/.gitkeep", ""),
+    ]);
+    assert!(
+        refusal(&cluster, |it| it.volumes = volume("code", "/app")).contains("would hide the code")
+    );
+    for (source, path, has_files) in [("my_files", "/app/files", false), ("lib", "/app/lib", true)]
+    {
+        let remarks = set(&cluster, |it| it.volumes = volume(source, path)).remarks;
+        assert_eq!(remarks.contains("puts files into"), has_files, "{remarks}");
+    }
 }
 
 #[test]

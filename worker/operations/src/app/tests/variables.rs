@@ -40,11 +40,9 @@ fn secret(service: Option<&str>, name: &str, value: &str) -> VariableChanges {
 #[test]
 fn a_variable_is_set_once_and_removed() {
     let cluster = Cluster::with(IMAGE);
-    let mut changes = VariableChanges::default();
-    changes.set.plain.push(("TITLE".into(), "Sale".into()));
-    cluster.env(&changes).unwrap();
+    cluster.assign(&[("TITLE", "Sale")]);
     assert_eq!(cluster.variable("web", "TITLE").unwrap(), "Sale");
-    assert!(cluster.env(&changes).unwrap().files.is_empty());
+    assert!(cluster.assign(&[("TITLE", "Sale")]).files.is_empty());
     let removal = VariableChanges {
         unset: vec!["TITLE".into()],
         ..VariableChanges::default()
@@ -134,12 +132,9 @@ fn the_env_file_changes_for_a_build_too_and_other_users_are_named() {
         ("Dockerfile", "FROM node:22\nARG NAME\nEXPOSE 80\n"),
         (".env", "TITLE=Old\nMODE=slow\n"),
     ]);
-    let mut changes = VariableChanges::default();
-    changes.set.plain = vec![
-        ("TITLE".into(), "New".into()),
-        ("MODE".into(), "fast".into()),
-    ];
-    let remarks = cluster.env(&changes).unwrap().remarks;
+    let remarks = cluster
+        .assign(&[("TITLE", "New"), ("MODE", "fast")])
+        .remarks;
     assert_eq!(cluster.variable("web", "HEADING").unwrap(), "New");
     assert!(
         cluster

@@ -143,7 +143,7 @@ impl ReleasedStack {
         self.copy_sources(session, change, &root.join(remote.folder), service, copy)
     }
 
-    /// For an image, or a Git URL that the builder fetches.
+    /// Sets the version of an image, or of a Git URL that the builder fetches.
     fn set_version(&mut self, change: &mut RepoChange, args: &AppRelease) -> Result<String> {
         let (compose, version) = (&self.compose, args.version.as_str());
         let mut services = compose.services();

@@ -270,18 +270,18 @@ impl ReleasedStack {
         let env_files = present
             .iter()
             .filter(|path| matches!(path.usage, PathUse::EnvFile { .. }));
-        let kept: Vec<String> = env_files.map(|path| within(&path.to)).collect();
+        let retained: Vec<String> = env_files.map(|path| within(&path.to)).collect();
         let old: Vec<String> = replaced
             .iter()
             .flat_map(|path| change.below(&within(path)))
             .collect();
-        for path in old.iter().filter(|path| !kept.contains(path)) {
+        for path in old.iter().filter(|path| !retained.contains(path)) {
             change.delete(path);
         }
         for (path, bytes) in copy
             .files
             .iter()
-            .filter(|(path, _)| !kept.contains(&within(path)))
+            .filter(|(path, _)| !retained.contains(&within(path)))
         {
             change.put(&within(path), bytes);
         }

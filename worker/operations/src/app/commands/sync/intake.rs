@@ -100,9 +100,9 @@ impl FileIntake<'_> {
         let env_files = present
             .iter()
             .filter(|path| matches!(path.usage, PathUse::EnvFile { .. }));
-        let kept = Vec::from_iter(env_files.map(|path| self.within(&path.to)));
+        let retained = Vec::from_iter(env_files.map(|path| self.within(&path.to)));
         let old = Vec::from_iter(replaced.iter().flat_map(|path| self.change.below(path)));
-        for path in old.iter().filter(|path| !kept.contains(path)) {
+        for path in old.iter().filter(|path| !retained.contains(path)) {
             self.change.delete(path);
         }
         for (path, bytes) in &copy.files {

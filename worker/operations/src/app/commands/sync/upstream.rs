@@ -18,7 +18,7 @@ use crate::setup::git;
 
 pub(super) struct UpstreamFile {
     pub(super) root: PathBuf,
-    /// From `root`.
+    /// The Compose file's path from `root`.
     pub(super) file: String,
     pub(super) is_cloned: bool,
 }

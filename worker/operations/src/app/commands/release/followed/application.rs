@@ -21,14 +21,14 @@ struct WantedCommit {
     id: String,
 }
 
-/// Of all checkouts together. A small pack can hold a huge tree.
+/// The size of all checkouts together. A small pack can hold a huge tree.
 #[derive(Default)]
 struct CheckoutSize {
     entries: usize,
     bytes: u64,
 }
 
-/// Without the worker's `access`, it uses the owner's Git and logins.
+/// Checks the branch out with the worker's `access`, or else with the owner's Git and logins.
 pub(super) fn check_out(
     access: Option<&GitAccess>,
     branch: &FollowedBranch,

@@ -18,7 +18,7 @@ use crate::setup::change::RepoChange;
 #[error("these files may hold credentials: {}", Text::list(.0, 5).plain())]
 pub(super) struct NewCredentials(pub(super) Vec<String>);
 
-/// For a branch, `root` is the application's checkout at that version.
+/// `root` is the application's checkout at that version, if a branch is followed.
 pub(super) fn set_version(
     change: &mut RepoChange,
     cluster: &Path,
