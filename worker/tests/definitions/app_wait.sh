@@ -88,7 +88,10 @@ wait_for_five_pushes_a_second_apart() {
     publish_cluster
     start_worker one
     eventually alerts 'was not rolled out'
+    # A follower cannot tell when the first version that it sees was pushed, so the burst must come after that one.
+    publish_work
+    eventually releases 1
     for _ in {1..5}; do publish_work && sleep 1; done
     waits 1 "Release shop $(short)"
-    releases 1 || releases 2
+    releases 2 || releases 3
 }
