@@ -41,7 +41,8 @@ wait_for_that_very_commit() {
     said "Release shop $(short)"
     releases 1
 
-    publish_work && publish_work
+    # One push has both commits, because the follower looks again soon after a release.
+    edit_application work && publish_work
     waits 1 "shop does not run $(short), which is newer and contains $(short HEAD~)." HEAD~
     releases 2
 
