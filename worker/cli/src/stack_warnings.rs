@@ -5,7 +5,7 @@ use windlass_adapters::git::checkout;
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
 use windlass_model::finding::Findings;
-use windlass_model::model::{self, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_model::snapshot::Snapshot;
 use windlass_service::pipeline::prepare::PreparedCommit;
 
@@ -13,7 +13,8 @@ use super::session::Session;
 
 /// Compares with the revision `base`, or if that has errors with the last one before it that has none.
 pub(super) fn changed_since(session: &Session<'_>, base: &str, new: &PreparedCommit) -> Findings {
-    let has_stacks = |model: &Model| model.stacks().next().is_some();
+    // The kind counts even without a stack, because removing the last one leaves data behind too.
+    let has_stacks = |model: &Model| model.definitions.contains_key("stacks");
     let Some(rendered) = new
         .rendered
         .as_ref()

@@ -160,6 +160,15 @@ END
     refused 'would not keep its data' app set --service bare --volume bare-data:/var/lib/postgresql
 }
 
+settings_the_last_stack_leaves_its_volume() {
+    add acme/shop:1 --port 80 --volume files:/files
+    rm -r cluster/{stacks,sites/shop.yaml}
+    : >last
+    windlass diff || true
+    said 'no service uses the volume `shop_files`'
+    commit cluster
+}
+
 settings_a_database_beside_sqlite() {
     add acme/shop:1 --port 80 --volume data:/data -e STORE=sqlite:////data/shop -e DB_NAME=/data/shop.db -e PGHOST=old.example.net -e TITLE=Shop
     app set --database postgres
