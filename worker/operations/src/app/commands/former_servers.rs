@@ -150,10 +150,12 @@ impl NewDatabase<'_> {
             let own = match url.filter(|_| value.contains("://")) {
                 _ if login.contains_key(name) && !has_data => continue,
                 _ if login.contains_key(name) => None,
-                Some(url) => Some(format!("'{name}={url}'")),
-                None if has_word(HOST, name) && !login.is_empty() => Some(format!("{name}=db")),
-                None => Some(format!("{name}=VALUE")),
+                Some(url) => Some(url.as_str()),
+                None if has_word(HOST, name) && !login.is_empty() => Some("db"),
+                None => Some("VALUE"),
             };
+            // The application's files have chosen the name.
+            let own = own.map(|value| quoted(&format!("{name}={value}")));
             let arguments = Vec::from_iter(own.into_iter().chain(withheld.clone())).join(" ");
             let words = "{} still names another database, which the application may go on using. To use the new, empty one, run `windlass app env {} {}`.";
             draft
