@@ -29,6 +29,8 @@ pub struct TaskCall<'a> {
     pub has_terminal: bool,
     /// It does what the task's timer does, so the node records its result.
     pub is_recorded: bool,
+    /// Its standard output is data for this program.
+    pub is_captured: bool,
 }
 
 /// Must be given to `Nodes::end_task`.
@@ -39,9 +41,9 @@ pub struct StartedTask {
 }
 
 impl TaskCall<'_> {
-    /// Its standard output is data for another task: never shown, and so not scrubbed of secrets.
-    fn is_input(&self) -> bool {
-        matches!(self.task.stage, Some(TaskStage::Input | TaskStage::Plan))
+    /// Its standard output is data: never shown, and so not scrubbed of secrets.
+    fn is_piped(&self) -> bool {
+        self.is_captured || matches!(self.task.stage, Some(TaskStage::Input | TaskStage::Plan))
     }
 
     fn files(&self) -> Vec<(String, String)> {
@@ -55,7 +57,7 @@ impl TaskCall<'_> {
         ];
         let flags = [
             ("disruptive", self.task.is_disruptive()),
-            ("raw", self.is_input()),
+            ("raw", self.is_piped()),
             ("terminal", self.has_terminal),
             ("record", self.is_recorded),
         ];
@@ -78,7 +80,7 @@ impl TaskCall<'_> {
 
 #[easy_ext::ext(NodesTaskExt)]
 impl Nodes {
-    /// Its output goes straight to that of this process; that of an input goes to a pipe.
+    /// Its output goes straight to that of this process; data goes to a pipe.
     pub async fn start_task(&self, call: &TaskCall<'_>) -> Result<StartedTask, NodeError> {
         let (node, id) = (call.node, uuid::Uuid::new_v4().simple().to_string());
         let cannot_start = |error: std::io::Error| NodeError::Unreachable {
@@ -90,7 +92,7 @@ impl Nodes {
         let argv = self.as_root(node, CALL, &[&PATH, "task", &id])?;
         let (connection, _) = self.pool.connection(node).await?;
         let mut ssh = connection.client(&argv, call.has_terminal);
-        if call.is_input() {
+        if call.is_piped() {
             ssh.stdin(Stdio::piped()).stdout(Stdio::piped());
         } else if !call.has_terminal {
             ssh.stdin(Stdio::piped());

@@ -22,7 +22,7 @@ use super::traffic::TrafficPolicy;
 use super::zone::WrittenSecondaries;
 use super::{Acme, Cluster, Retired, Site, Zone, jumps};
 use crate::extra_keys;
-use crate::ids::{ComponentName, NodeName};
+use crate::ids::{ComponentName, Digest, NodeName};
 use crate::pin::ComponentPin;
 use crate::yaml::{At, Extended};
 
@@ -95,6 +95,8 @@ extra_keys! {
         /// Closes the site for maintenance: visitors get its `maintenance` page with status 503.
         #[schemars(default)]
         closed: At<bool>,
+        /// While `closed`: the SHA-256 of the token that opens the site for its owner, from `windlass app maintenance`.
+        bypass: Option<At<Digest>>,
         /// What follows when visitors' requests fail.
         #[schemars(default)]
         traffic: TrafficPolicy,
@@ -121,6 +123,8 @@ pub struct FurtherKeys {
     forward: Option<Arc<WrittenForward>>,
     /// Of a site: the stack in `on`. Of a forward: the stack in `to`.
     pub stack: Option<String>,
+    /// Whether a site's service has `x-stopped`.
+    pub(super) is_stopped: bool,
     /// Of a forward to a stack: the nodes that publish the port. `to.node` is the first.
     pub instances: Vec<NodeName>,
 }
@@ -184,8 +188,14 @@ impl FurtherKeys {
         Some(&self.site.as_ref()?.closed).filter(|closed| closed.value)
     }
 
+    /// Whether visitors get the maintenance page.
     pub fn is_closed(&self) -> bool {
-        self.closed().is_some()
+        self.closed().is_some() || self.is_stopped
+    }
+
+    /// A site's `bypass`, if it has `closed`.
+    pub fn bypass(&self) -> Option<&At<Digest>> {
+        self.closed().and(self.site.as_ref()?.bypass.as_ref())
     }
 
     pub fn traffic(&self) -> TrafficPolicy {

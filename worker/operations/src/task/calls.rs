@@ -29,6 +29,7 @@ pub(super) fn call<'a>(
         words: &args.words,
         has_terminal: task.terminal && session.console().is_interactive(),
         is_recorded: task.at.is_some() && args.arguments.is_empty() && args.words.is_empty(),
+        is_captured: false,
     })
 }
 

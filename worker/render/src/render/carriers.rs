@@ -56,19 +56,21 @@ pub(super) fn uncarried(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Vec<Findi
     findings
 }
 
-/// Errors for the closed sites that a proxy would leave open.
+/// Findings for the closed sites that a proxy would leave open, or keep closed for their owner.
 pub(super) fn unclosed(inputs: &Inputs<'_>) -> Vec<Finding> {
-    let sites = inputs.model.sites.values();
     let mut findings = Vec::new();
-    for at in sites.filter_map(|site| Some(site.place(site.further().closed()?))) {
+    for site in inputs.model.sites.values() {
+        let Some(closed) = site.further().closed() else {
+            continue;
+        };
         for folder in inputs.components.iter() {
             let name = folder.name().as_str();
             // The oldest copies do not declare what they carry.
             let is_proxy = name == "haproxy" || folder.definition.carries.contains(&Carried::Http);
-            if is_proxy
-                && !folder.mentions(".closed")
-                && folder.members(inputs.model).next().is_some()
-            {
+            if !is_proxy || folder.members(inputs.model).next().is_none() {
+                continue;
+            }
+            if !folder.mentions(".closed") {
                 let message = format!(
                     "the component `{name}` ignores `closed`, and would leave the site open"
                 );
@@ -76,11 +78,16 @@ pub(super) fn unclosed(inputs: &Inputs<'_>) -> Vec<Finding> {
                     "let it answer 503 for `route.closed`. For one of the starter's: {}",
                     how_to_update(name)
                 );
-                findings.push(
-                    Finding::error(codes::UNREAD, message)
-                        .at(at.clone())
-                        .hint(hint),
+                let finding = Finding::error(codes::UNREAD, message);
+                findings.push(finding.at(site.place(closed)).hint(hint));
+            } else if let Some(bypass) = site.further().bypass()
+                && !folder.mentions(".bypass")
+            {
+                let message = format!(
+                    "the component `{name}` ignores `bypass`, so the site is closed for you too"
                 );
+                let finding = Finding::warning(codes::UNREAD, message);
+                findings.push(finding.at(site.place(bypass)).hint(how_to_update(name)));
             }
         }
     }

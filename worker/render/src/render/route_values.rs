@@ -504,6 +504,19 @@ fn add_tls<'a>(
     secure.first().map(|(_, certificate)| *certificate)
 }
 
+fn further_values(site: &Defined<Site>) -> impl Iterator<Item = (&'static str, Value)> {
+    let further = site.further();
+    let bypass = further.bypass().map(|digest| digest.value.to_string());
+    let values = [
+        ("closed", further.is_closed().then(|| Value::from(true))),
+        ("bypass", bypass.map(Value::from)),
+        ("stack", further.stack.clone().map(Value::from)),
+    ];
+    values
+        .into_iter()
+        .filter_map(|(key, value)| Some((key, value?)))
+}
+
 fn site_route<'a>(
     inputs: &Inputs<'a>,
     name: &Label,
@@ -537,8 +550,8 @@ fn site_route<'a>(
     if site.addresses().iter().any(|own| own.ip().is_none()) {
         set("by_name", Value::from(true));
     }
-    if site.further().is_closed() {
-        set("closed", Value::from(true));
+    for (key, own) in further_values(site) {
+        set(key, own);
     }
     if site.strip_path.value {
         set("strip_path", Value::from(true));

@@ -4,9 +4,10 @@ use super::keys;
 use super::reader::StackReader;
 use super::schedule::SCHEDULE;
 use super::stack::{Constraint, Replacement, Restart, Service};
+use super::stopped;
 use super::units::{BYTES, LIMIT, MILLICORES, Unit};
 use crate::codes::definitions as codes;
-use crate::yaml::{At, Written};
+use crate::yaml::{At, Written, YamlContent};
 
 const REPLICAS: Unit<u64> = Unit {
     parse: |text| text.parse().ok().filter(|count| *count <= 100),
@@ -44,7 +45,7 @@ const CONSTRAINT: Unit<Option<Constraint>> = Unit {
     parse: |text| {
         let (attribute, value) = text.split_once("==").or_else(|| text.split_once("!="))?;
         match (attribute.trim(), text.contains("=="), value.trim()) {
-            ("node.hostname", true, node) => Some(Some(Constraint::On(node.to_owned()))),
+            ("node.hostname", true, node) => Some(Some(Constraint::On(vec![node.to_owned()]))),
             ("node.hostname", false, node) => Some(Some(Constraint::NotOn(node.to_owned()))),
             ("node.role", true, "manager")
             | ("node.role", false, "worker")
@@ -68,9 +69,8 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
     service.schedule = placed(reader, node, "x-schedule", &SCHEDULE);
     service.replicas = placed(reader, node, "scale", &REPLICAS).unwrap_or(At::nowhere(1));
     service.wishes.restart = placed(reader, node, "restart", &RESTART).unwrap_or_default();
-    let pin = reader.field(node, "x-node");
-    let pin = pin.map(|node| node.with(Constraint::On(node.value.clone())));
-    service.wishes.constraints.extend(pin);
+    service.wishes.constraints.extend(own_nodes(reader, node));
+    service.wishes.is_stopped = stopped::read(reader, node).map(|it| it.value);
     service.limits.memory = reader.value(node, "mem_limit", &BYTES);
     service.limits.cpus = reader.value(node, "cpus", &MILLICORES);
     service.limits.pids = processes(reader, node, "pids_limit");
@@ -102,6 +102,17 @@ pub(super) fn read(reader: &mut StackReader<'_>, node: &Written, service: &mut S
     if let Some(node) = reader.section(deploy, "resources", &keys::RESOURCES) {
         resources(reader, node, service);
     }
+}
+
+/// A service's `x-node`: a node, or a list of them.
+fn own_nodes(reader: &mut StackReader<'_>, node: &Written) -> Option<At<Constraint>> {
+    let written = node.get("x-node")?;
+    let names = match &written.value {
+        YamlContent::List(items) if !items.is_empty() => reader.list(node, "x-node"),
+        _ => vec![reader.field(node, "x-node")?],
+    };
+    let names = Vec::from_iter(names.into_iter().map(|name| name.value));
+    (!names.is_empty()).then(|| written.with(Constraint::On(names)))
 }
 
 /// Earlier releases ignored the key, so a mistake in it is no error.

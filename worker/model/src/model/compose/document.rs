@@ -13,7 +13,7 @@ use super::units::{Unit, is_name};
 use super::volumes::{self, Volumes};
 use super::{
     addresses, build, data_folders, databases, dependencies, deploy, environment, extends,
-    follow_rule, keys, mounts, placement, ports, process, replacement, start_order,
+    follow_rule, keys, mounts, placement, ports, process, replacement, start_order, stopped,
 };
 use crate::codes::definitions as codes;
 use crate::collect::CollectMap as _;
@@ -90,6 +90,8 @@ pub(super) fn read(
         }
     }
     stack.services = services;
+    let is_all_stopped = stopped::read(reader, &document).is_some_and(|it| it.value);
+    stack.stopped = stopped::services(&stack, is_all_stopped);
     stack.replacement = replacement::of_services(reader, &stack);
     databases::check(reader, &stack);
     data_folders::check(reader, &stack);
@@ -260,7 +262,7 @@ fn service(
             reader.warn(codes::STACK_PLACEMENT, &service.global, &message, hint);
         }
         let pin = declared.node.iter();
-        constraints.extend(pin.map(|node| node.with(Constraint::On(node.value.clone()))));
+        constraints.extend(pin.map(|node| node.with(Constraint::On(vec![node.value.clone()]))));
     }
     service
 }

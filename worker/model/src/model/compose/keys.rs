@@ -26,7 +26,7 @@ const NO_MODELS: &str = "run the model server as a service with an `image`";
 const BY_NAME: &str = "Swarm chooses the addresses; services reach each other by name";
 
 pub(super) const TOP: Keys = Keys {
-    read: "services networks volumes configs secrets x-database x-follow x-secrets x-node",
+    read: "services networks volumes configs secrets x-database x-follow x-secrets x-node x-stopped",
     idle: "version name",
     lost: &[],
     refused: &[
@@ -43,7 +43,7 @@ pub(super) const SERVICE: Keys = Keys {
            entrypoint env_file environment extends extra_hosts group_add healthcheck hostname image init \
            label_file labels links logging mem_limit mem_reservation network_mode networks pids_limit ports \
            profiles pull_policy read_only restart scale secrets security_opt shm_size stdin_open stop_grace_period \
-           stop_signal sysctls tmpfs tty ulimits user volumes working_dir x-follow x-node x-schedule",
+           stop_signal sysctls tmpfs tty ulimits user volumes working_dir x-follow x-node x-schedule x-stopped",
     idle: "annotations attach develop expose isolation pull_refresh_after",
     lost: &[
         (

@@ -61,6 +61,7 @@ mod shared_storage;
 mod sites;
 pub mod stack;
 mod start_order;
+mod stopped;
 pub mod syntax;
 mod text;
 mod units;
@@ -80,6 +81,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
         let runs_late_jobs = folder::has_feature(snapshot, schema, "late_jobs");
         let (can_build, mut packed) = (folder::has_feature(snapshot, schema, "builds"), 0);
         let has_stored_sources = folder::has_feature(snapshot, schema, "stored_sources");
+        let can_stop = folder::has_feature(snapshot, schema, "stopped");
         findings.extend(folder::strays(snapshot, kind));
         for name in names(snapshot, kind, findings) {
             let folder = format!("{kind}/{name}");
@@ -96,6 +98,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
                 runs_late_jobs,
                 can_build,
                 has_stored_sources,
+                can_stop,
                 state: Collected::default(),
             };
             reader.state.packed = packed;

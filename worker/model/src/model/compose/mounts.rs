@@ -233,7 +233,7 @@ fn volume(
     }
     let source = declared.map(|it| it.name.clone()).unwrap_or_default();
     let pin = declared.and_then(|it| it.node.as_ref());
-    let pin = pin.map(|node| node.with(Constraint::On(node.value.clone())));
+    let pin = pin.map(|node| node.with(Constraint::On(vec![node.value.clone()])));
     service.wishes.constraints.extend(pin);
     if declared.is_some_and(|it| it.is_local()) {
         note_local(service, request, &source);

@@ -89,9 +89,11 @@ fn narrow(reader: &mut StackReader<'_>, nodes: &[NodeName], service: &mut Servic
     service.nodes = nodes.to_vec();
     let known: Vec<&str> = nodes.iter().map(NodeName::as_str).collect();
     for constraint in &service.wishes.constraints {
-        let (Constraint::On(node) | Constraint::NotOn(node)) = &constraint.value;
-        let is_on = matches!(constraint.value, Constraint::On(_));
-        if !known.contains(&node.as_str()) {
+        let (named, is_on) = match &constraint.value {
+            Constraint::On(names) => (names.as_slice(), true),
+            Constraint::NotOn(name) => (std::slice::from_ref(name), false),
+        };
+        if let Some(node) = named.iter().find(|name| !known.contains(&name.as_str())) {
             if !nodes.is_empty() {
                 let message = format!("`{}` is not a node that runs stacks", short(node));
                 reader.error(
@@ -104,7 +106,7 @@ fn narrow(reader: &mut StackReader<'_>, nodes: &[NodeName], service: &mut Servic
             service.nodes.truncate(if is_on { 1 } else { usize::MAX });
             continue;
         }
-        let is_allowed = |name: &NodeName| (name.as_str() == node) == is_on;
+        let is_allowed = |name: &NodeName| named.iter().any(|it| it == name.as_str()) == is_on;
         if service.nodes.iter().any(is_allowed) {
             service.nodes.retain(is_allowed);
         } else {

@@ -36,6 +36,7 @@ pub(super) struct StackReader<'a> {
     pub(super) runs_late_jobs: bool,
     pub(super) can_build: bool,
     pub(super) has_stored_sources: bool,
+    pub(super) can_stop: bool,
     pub(super) state: Collected,
 }
 

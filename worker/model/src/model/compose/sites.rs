@@ -24,9 +24,10 @@ pub(super) fn resolve(
         };
         let name = name.with(name.to_string());
         match instances(site, &name, stacks) {
-            Ok((service, number)) => {
+            Ok((stack, service, number)) => {
                 let nodes = service.nodes.iter().map(|node| name.with(node.clone()));
                 site.further.stack = Some(name.value.clone());
+                site.further.is_stopped = stack.stopped.contains(service.name.as_str());
                 let site = site.make_mut();
                 site.on = Some(Upstream::Nodes(nodes.collect()));
                 site.port
@@ -45,7 +46,7 @@ fn instances<'s>(
     site: &Defined<Site>,
     name: &At<String>,
     stacks: &'s [Stack],
-) -> Result<(&'s Service, u16), Box<Finding>> {
+) -> Result<(&'s Stack, &'s Service, u16), Box<Finding>> {
     let Some(stack) = stacks.iter().find(|stack| stack.name == name.value) else {
         let finding = unknown_stack(codes::SITE_STACK, "site", name, stacks);
         return Err(Box::new(finding.at(site.place(name))));
@@ -64,7 +65,7 @@ fn instances<'s>(
             format!("no node runs the stack `{name}`"),
             "give nodes the role that `on` of the component for stacks names".to_owned(),
         ),
-        Some(found) => return Ok(found),
+        Some((service, port)) => return Ok((stack, service, port)),
         None => no_port(stack, wanted),
     };
     let at = site

@@ -33,6 +33,9 @@ pub struct Stack {
     pub replacement: BTreeMap<String, Replacement>,
     /// By the first of the services that share the image.
     pub builds: BTreeMap<String, Build>,
+    /// The services that `x-stopped` keeps from running.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub stopped: BTreeSet<String>,
 }
 
 /// All but the first are reasons why the old container stops first.
@@ -167,6 +170,8 @@ pub(super) struct Wishes {
     pub(super) shared_volume: Option<At<()>>,
     pub(super) service_labels: BTreeSet<String>,
     pub(super) replacement: Option<At<Replacement>>,
+    /// The service's own `x-stopped`.
+    pub(super) is_stopped: Option<bool>,
     /// An entry of `volumes` has an error, so `mounts` is incomplete.
     pub(super) has_unread_mount: bool,
 }
@@ -197,7 +202,8 @@ pub(super) enum Restart {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Constraint {
-    On(String),
+    /// On one of these nodes.
+    On(Vec<String>),
     NotOn(String),
 }
 

@@ -108,6 +108,7 @@ fn call<'a>(found: &'a NodeTask, task: &'a ReleaseTask, words: &'a [String]) -> 
         words,
         has_terminal: false,
         is_recorded: false,
+        is_captured: false,
     }
 }
 
