@@ -963,6 +963,7 @@ suites:
       - repo-template/components/stacks/
       - tests/lab/images/
       - tests/src/applications/
+      - tests/tests/applications/everyday.rs
       - tests/tests/applications/main_job.rs
 
   - name: applications
@@ -1014,6 +1015,7 @@ suites:
 
   - name: applications-moves
     image: stack
+    needs: [postgresql]
     tests:
       - "windlass-tests::e2e applications::data::data_moves_without_losing_a_write"
       - "windlass-tests::e2e applications::data::databases_on_another_node_get_folders_and_passwords"
@@ -1021,7 +1023,9 @@ suites:
       - repo-template/components/stacks/
       - tests/lab/images/
       - tests/tests/applications/data
+      - worker/cli/src/app_tasks.rs
       - worker/cli/src/task.rs
+      - worker/operations/src/db/
       - worker/operations/src/task/
 
   - name: applications-builds
@@ -1291,6 +1295,7 @@ suites:
 
   - name: postgresql-lifecycle
     image: stack
+    needs: [postgresql]
     debian_12: also
     tests:
       - "windlass-tests::e2e members::postgresql::lifecycle"
@@ -1298,6 +1303,7 @@ suites:
       - repo-template/components/python-library/
       - repo-template/components/etcd/
       - repo-template/components/postgresql
+      - tests/lab/postgresql/access.sh
       - tests/lab/postgresql/client.sh
       - tests/tests/members/etcd.rs
       - tests/tests/members/lifecycle.rs

@@ -1,6 +1,7 @@
 //! Compose stacks on real machines, deployed by a worker while visitors write.
 
 mod data;
+mod everyday;
 mod fixture;
 mod forwards;
 mod isolation;

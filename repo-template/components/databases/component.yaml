@@ -27,7 +27,7 @@ offers:
       what: database {{ database.value.name | default(value=database.key) }}
       removed: its data stays
 
-packages: [python3]
+packages: [python3, socat]
 
 files:
   - { path: /usr/local/sbin/windlass-load, source: windlass-load, mode: "0755" }
@@ -120,11 +120,23 @@ tasks:
     args: { database: { type: text, required: true } }
     terminal: true
     run: |
-      {% set elsewhere = [name for name, d in definitions.databases if not ("postgresql" if d.engine | default(value="") == "postgresql" else "galera") in node.roles] -%}
-      {% for name in elsewhere -%}
-      [ "$database" != {{ name | shell_quote }} ] || exit 75
-      {% endfor -%}
-      if [ -e "/etc/windlass/databases/postgresql/defined/$database.json" ] || [ ! -e /usr/local/sbin/windlass-databases ]; then
-          exec /usr/local/sbin/windlass-pg-databases sql "$database" "$@"
-      fi
-      exec /usr/local/sbin/windlass-databases sql "$database" "$@"
+      {% include "program.sh.tera" %}
+      exec "$program" sql "$database" "$@"
+  queries:
+    description: Show a database's blocked and most expensive queries.
+    args: &database { database: { type: text, required: true } }
+    run: |
+      {% include "program.sh.tera" %}
+      exec "$program" queries "$database"
+  dump:
+    description: Send a dump to `windlass db dump`.
+    args: *database
+    run: |
+      {% include "program.sh.tera" %}
+      exec "$program" dump "$database"
+  connect:
+    description: Relay a connection to a database, for `windlass db tunnel`.
+    args: *database
+    run: |
+      {% include "program.sh.tera" %}
+      exec "$program" connect "$database" '{{ [o.address for o in offers.db_hosts if o.node == node.name and o.writer == "one"] | join(sep="") }}'

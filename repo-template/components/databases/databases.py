@@ -6,6 +6,9 @@ revoke        takes away what is no longer defined, now or after `revoke_delay`
 revoke-due    the delayed part of `revoke`
 login NAME    logs in as each user of a database
 sql NAME      opens the client as the database's user; further words are options for it
+dump NAME     sends a dump to `windlass db dump`
+connect NAME ADDRESS   relays a connection for `windlass db tunnel`; by default to this member
+queries NAME  shows this member's blocked and most expensive queries
 """
 
 import hashlib
@@ -21,8 +24,9 @@ from typing import Any
 sys.path.insert(0, "/usr/local/lib/windlass")
 
 from windlass_lib import systemd
-from windlass_lib.errors import Failure
+from windlass_lib.errors import Failure, NotHere
 from windlass_lib.process import attempt
+from windlass_lib.sql import activity, streams
 from windlass_lib.sql.mariadb import identifier, text
 
 FOLDER = Path("/etc/windlass/databases")
@@ -285,9 +289,9 @@ def revoke_due() -> None:
         print("nothing is revoked, because definitions or users have changed meanwhile")
 
 
-def client_command(user: User) -> list[str]:
+def client_command(user: User, address: str = "") -> list[str]:
     """Connects as a proxy does. The server is this machine, so its certificate does not matter."""
-    where = [f"--host={node_setting('address')}", "--connect-timeout=5", "--skip-ssl-verify-server-cert"]
+    where = [f"--host={address or node_setting('address')}", "--connect-timeout=5", "--skip-ssl-verify-server-cert"]
     who = [f"--user={user.name}", f"--database={user.database}"]
     return ["mariadb", "--no-defaults", "--default-character-set=utf8mb4", *where, *who]
 
@@ -304,9 +308,39 @@ def login(name: str) -> None:
             raise Failure(f"the user {user.name} cannot log in: {complaint(done.stderr)}")
 
 
-def open_client(name: str, options: list[str]) -> None:
+def reachable_owner(name: str, address: str = "") -> User:
+    """Passes the task to the next node if this one cannot use the database."""
     owner = next(user for user in read_database(name).users if user.access == "owner")
+    done = attempt(
+        *client_command(owner, address), "--execute=SELECT COUNT(*) FROM information_schema.tables", env=client_environment(owner)
+    )
+    if done.returncode != 0:
+        raise NotHere(f"this node cannot use the database {name}: {complaint(done.stderr)}")
+    return owner
+
+
+def open_client(name: str, options: list[str]) -> None:
+    owner = reachable_owner(name)
     os.execvpe("mariadb", [*client_command(owner), *options], client_environment(owner))
+
+
+def dump(name: str) -> None:
+    database = reachable_owner(name).database
+    streams.dump(database, ["mariadb-dump", "--default-character-set=utf8mb4", *streams.MARIADB_DUMP_OPTIONS, "--", database])
+
+
+def connect(name: str, address: str) -> None:
+    owner = reachable_owner(name, address)
+    streams.relay(
+        streams.Endpoint("mariadb", address or node_setting("address"), 3306, owner.database, owner.name, owner.password)
+    )
+
+
+def show_queries(name: str) -> None:
+    advice = "add `performance_schema: true` to galera's `settings`"
+    print(
+        activity.of_mariadb(lambda script: run_sql([script.rstrip(";")], "query MariaDB"), reachable_owner(name).database, advice)
+    )
 
 
 def main() -> None:
@@ -321,6 +355,12 @@ def main() -> None:
             login(name)
         case ["sql", name, *options]:
             open_client(name, options)
+        case ["dump", name]:
+            dump(name)
+        case ["connect", name, address]:
+            connect(name, address)
+        case ["queries", name]:
+            show_queries(name)
         case _:
             sys.exit(__doc__)
 
@@ -329,4 +369,5 @@ if __name__ == "__main__":
     try:
         main()
     except Failure as failure:
-        sys.exit(f"error: {failure}")
+        print(f"error: {failure}", file=sys.stderr)
+        sys.exit(failure.status)

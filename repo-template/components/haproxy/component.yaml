@@ -159,6 +159,13 @@ files:
     template: paths.lst.tera
   - path: /etc/haproxy/redirect.lst
     template: redirect.lst.tera
+  - path: /etc/haproxy/nodes.lst
+    content: |
+      127.0.0.0/8
+      ::1
+      {% for other in nodes %}{% for address in [...[a for network, a in other.addresses], ...[a for network, a in other.listen]] | unique -%}
+      {{ address }}
+      {% endfor %}{% endfor -%}
   - path: /etc/haproxy/challenges.lst
     template: challenges.lst.tera
   - path: /etc/haproxy/crt-list.txt

@@ -24,7 +24,7 @@ for bound; do
     bounds="$bounds $bound" from=${from:-$bound}
 done
 
-# haproxy.cfg gives Windlass' own probes, and the answers of a closed site, the priority `debug`.
+# haproxy.cfg gives probes from other machines than the nodes, and the answers of a closed site, the priority `debug`.
 log() {
     journalctl --quiet --no-pager --no-hostname --all --output short-unix "$@" \
         _SYSTEMD_UNIT=haproxy.service SYSLOG_FACILITY=16 PRIORITY=3 PRIORITY=6

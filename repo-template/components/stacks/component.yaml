@@ -16,6 +16,8 @@ vars:
   build_memory: 0
   build_cache: 2G
   build_reserve: 1G
+  log_age: 14d
+  log_space: 0
 
 var_types:
   deadline: { description: The time in which a new container must be healthy unless it is recovering its data., type: duration, unit: s, min: 5s, max: 20m }
@@ -43,6 +45,8 @@ var_types:
   build_memory: { description: 'The memory for the steps of a build; with 0, three quarters of what is available.', type: size, unit: B }
   build_cache: { description: Docker's build cache is trimmed to this size after each build., type: size, unit: B }
   build_reserve: { description: 'The disk space that pulls, builds and copies of images leave free.', type: size, unit: B }
+  log_age: { description: How long the logs of containers are kept., type: duration, unit: s, max: 3650d }
+  log_space: { description: 'The disk space for these logs, shared equally between the stacks; with 0, a tenth of the disk.', type: size, unit: B }
 
 secrets: [stacks.*, registries.password, offers.registries.secret]
 
@@ -53,7 +57,7 @@ offers:
     # Nodes copy built images from each other, ask each other to pull, and ask how much memory is available.
     - { when: nodes | length > 1, port: 2378 }
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
-      when: node.name in service.value.nodes
+      when: node.name in service.value.nodes and not service.key in stack.value.stopped | default(value=[])
       port: "{{ port.published }}/{{ port.protocol }}"
       for: all
   # A node pulls and builds before its turn has brought it this setting.
@@ -104,6 +108,9 @@ offers:
       when: service.value.image is not ending_with(pat=":" ~ stack.value.version)
       what: service {{ service.key }} of stack {{ stack.key }}
       value: "{{ service.value.image }}"
+    - each: [stack in definitions.stacks, 'name in stack.value.stopped | default(value=[])']
+      what: stop of service {{ name }} of stack {{ stack.key }}
+      removed: it starts again
   cautions:
     - each: [stack in definitions.stacks, service in stack.value.services, 'folder in ["services", "secrets", "files"]']
       when: service.value.nodes[0] == node.name and stack.value.replacement[service.key] | default(value="beside") != "beside"
@@ -173,7 +180,9 @@ files:
     template: secrets.json.tera
     secret: true
   - each: *services
-    when: &scheduled service.value.kind == "scheduled" and node.name in service.value.nodes
+    when: &scheduled >-
+      service.value.kind == "scheduled" and node.name in service.value.nodes
+      and not service.key in stack.value.stopped | default(value=[])
     path: /etc/systemd/system/windlass-job-{{ stack.key }}_{{ service.key }}.timer
     content: |
       [Timer]
@@ -272,23 +281,60 @@ watch:
 
 tasks:
   logs:
-    description: Show the output of a stack on all nodes. After `--` it takes `--follow`, `--tail N`, `--failed` for the last failed start or job, or `--build TAG` for a build.
+    description: Show the output of a stack on all nodes. After `--` it takes the options of `windlass app logs`, with times in ISO 8601, or `--build TAG` for a build.
     args: &selection
       stack: &stack { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: shop, required: true }
-      service: { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: web }
+      service: &service { type: text, pattern: '[A-Za-z0-9][A-Za-z0-9_.-]*', example: web }
     run: windlass-stacks logs "$@" "$stack" "$service"
   exec:
     description: Run the command after `--`, or a shell, in a container.
     args: *selection
     terminal: true
     run: exec windlass-stacks exec "$stack" "$service" "$@"
+  top:
+    description: Show the processor time, memory and restarts of the containers on all nodes.
+    args: { stack: *service }
+    run: windlass-stacks top "$stack"
+  run:
+    description: Run the command after `--`, or a shell, in a new container of a service.
+    args:
+      stack: *stack
+      service: *service
+      detach: { description: Leave it running. Its output goes to the logs., type: boolean }
+    terminal: true
+    run: exec windlass-stacks run "$stack" "$service" "$detach" "$@"
+  locate-run:
+    description: Succeed on a node that can start a new container of a service, for `windlass app run`.
+    args: *selection
+    run: windlass-stacks locate-run "$stack" "$service"
+  end-run:
+    description: Stop a detached run.
+    args: { stack: *stack, id: { type: text, pattern: '[0-9a-f]{8}', example: 3f9c01ab, required: true } }
+    run: windlass-stacks end-run "$stack" "$id"
+  sql:
+    description: Open the client of a stack's own PostgreSQL, MariaDB or MySQL.
+    args: &database { stack: *stack, service: *service, database: { type: text, example: shop } }
+    terminal: true
+    run: PYTHONPATH=/usr/local/lib/windlass exec python3 -BPsm windlass_stacks.database.client sql "$stack" "$service" "$database" "$@"
+  queries:
+    description: Show the blocked and the most expensive queries of that database.
+    args: *database
+    run: PYTHONPATH=/usr/local/lib/windlass exec python3 -BPsm windlass_stacks.database.client queries "$stack" "$service" "$database"
+  dump:
+    description: Send a dump of that database to `windlass db dump`.
+    args: *database
+    run: PYTHONPATH=/usr/local/lib/windlass exec python3 -BPsm windlass_stacks.database.client dump "$stack" "$service" "$database"
+  connect:
+    description: Relay a connection to that database, for `windlass db tunnel`.
+    args: *database
+    run: PYTHONPATH=/usr/local/lib/windlass exec python3 -BPsm windlass_stacks.database.client connect "$stack" "$service" "$database"
   restart:
     description: Replace the containers, one node at a time.
     args: *selection
     on_each: true
     run: windlass-stacks restart "$stack" "$service"
   stop:
-    description: Stop the containers on all nodes, until `restart` or the next change to any stack.
+    description: Stop the containers on all nodes, until `restart` or the next change to any stack. `windlass app stop` lasts.
     args: *selection
     confirm: The stack is down afterwards.
     run: windlass-stacks stop "$stack" "$service"
@@ -357,6 +403,7 @@ remove:
   - { label: remove the sources of builds, run: rm -rf /var/lib/windlass-sources }
   - stop: windlass-stacks-images.socket
   - stop: windlass-stacks-addresses
+  - { label: remove the logs, run: rm -rf /var/lib/docker/windlass-logs }
   - stop: windlass-stacks
   - label: unschedule jobs
     run: sh timers.sh

@@ -5,7 +5,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use windlass_tests::applications::{Platform, Writers};
 
-const NODE: &str = "vps1";
+use super::everyday;
+
+pub(super) const NODE: &str = "vps1";
 const PATIENCE: Duration = Duration::from_mins(4);
 
 const IS_READY: &str = "docker node ls && mariadb -NBe 'SHOW STATUS' | grep 'wsrep_ready.ON'";
@@ -26,7 +28,7 @@ done";
 fn a_push_deploys_an_application_and_a_bad_release_is_rolled_back() -> Result<()> {
     let mut platform = Platform::new(&[NODE], &["galera"], &["databases", "db-proxy"])?;
     platform.patience = PATIENCE;
-    let steps: [(&str, Step); 7] = [
+    let steps: [(&str, Step); 10] = [
         ("the node is set up", set_up),
         ("the images are pushed", push_images),
         ("release 1 is deployed", deploy),
@@ -34,6 +36,9 @@ fn a_push_deploys_an_application_and_a_bad_release_is_rolled_back() -> Result<()
         ("a file of nginx changes", change_file),
         ("a crashing release is rolled back", roll_back),
         ("release 1 returns without its migration", go_back),
+        ("the logs have the earlier releases", everyday::search_logs),
+        ("the database is one command away", everyday::use_database),
+        ("only the owner passes maintenance", everyday::maintain),
     ];
     for (name, step) in steps {
         let start = Instant::now();
@@ -158,7 +163,7 @@ fn is_idle(platform: &Platform) -> bool {
 }
 
 /// Over HTTPS, with a certificate that the worker has ordered.
-fn serves(platform: &Platform, release: &str) -> Result<()> {
+pub(super) fn serves(platform: &Platform, release: &str) -> Result<()> {
     let expected = format!("notes {release}");
     let mut answer = String::new();
     let served = platform.until(&format!("the site answers {expected:?}"), || {

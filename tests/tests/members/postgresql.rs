@@ -48,7 +48,16 @@ fn lifecycle() -> Result<()> {
     cluster.write("databases/notes.yaml", database)?;
     cluster.says(&["secret", "make"])?.ended(0);
     lifecycle::run_provisioned(&mut lab, &cluster, &BOTH, provision)?;
-    status_says(&cluster, "etcd is up on vps1, vps2 and vps3.").map(drop)
+    status_says(&cluster, "etcd is up on vps1, vps2 and vps3.")?;
+    let status = Command::new("bash")
+        .arg(format!("{SCRIPTS}/access.sh"))
+        .current_dir(cluster.dir())
+        .env("PROGRAM", format!("{:?}", cluster.windlass(&[])))
+        .env("LAB", env!("CARGO_BIN_EXE_lab"))
+        .env("WINDLASS_LAB", lab.number().to_string())
+        .status()?;
+    ensure!(status.success(), "access.sh failed");
+    Ok(())
 }
 
 #[test]

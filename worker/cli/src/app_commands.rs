@@ -4,14 +4,14 @@ use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
-use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_operations::app::env::{self, VariableChanges};
-use windlass_operations::app::{AppEdit, list, remove, rollback, set, sync};
+use windlass_operations::app::instances::{self, ServiceScale};
+use windlass_operations::app::{AppEdit, list, maintenance, remove, rollback, set, sync};
 use windlass_operations::pull::PullNeed;
-use windlass_operations::task::{self, TaskOptions};
 
 use super::app_options::AppOptionArgs;
+use super::app_tasks::{self, AppTaskCommand};
 use super::app_variables::{pairs, variables};
 use super::options::Global;
 use super::session::Session;
@@ -21,33 +21,30 @@ use super::{BuiltInFiles, Exit, wait};
 pub(crate) enum EverydayCommand {
     /// Lists the applications, each with the version or commit that the nodes run.
     List,
-    /// Shows an application's output on all nodes.
-    Logs {
+    #[command(flatten)]
+    Task(AppTaskCommand),
+    /// Commits that an application or some of its services stop; its sites show the maintenance page.
+    ///
+    /// Without SERVICE, databases and caches keep running.
+    Stop(ServicesArgs),
+    /// Commits that a stopped application, or some of its services, run again.
+    Start(ServicesArgs),
+    /// Commits a background worker's number of replicas, or a web service's nodes.
+    Scale {
         #[command(flatten)]
-        of: ContainerArgs,
-        /// Keep printing new lines.
-        #[arg(short, long)]
-        follow: bool,
-        /// The number of lines (default: 100).
-        #[arg(short = 'n', long, value_name = "N")]
-        tail: Option<u32>,
-        /// Show the last failed build, start or job.
-        #[arg(long, conflicts_with_all = ["follow", "tail"])]
-        failed: bool,
+        edit: EditArgs,
+        /// Such as worker=3, web=2, web=vps1,vps3 or web=all. 0 stops the service.
+        #[arg(required = true, value_name = "SERVICE=AMOUNT")]
+        scales: Vec<ServiceScale>,
     },
-    /// Runs a command or a shell in an application's container, and ends with its exit code.
-    Exec {
+    /// Commits that an application's sites are closed to all but you, or open again.
+    Maintenance {
         #[command(flatten)]
-        of: ContainerArgs,
-        /// Use the container on this node.
-        #[arg(long)]
-        node: Option<NodeName>,
-        /// The command (default: a shell).
-        #[arg(last = true, value_name = "WORD")]
-        words: Vec<String>,
+        edit: EditArgs,
+        /// `on` prints a new link that opens the site in your browser.
+        #[arg(value_parser = ["on", "off"])]
+        state: String,
     },
-    /// Replaces an application's containers, one node at a time.
-    Restart(ContainerArgs),
     /// Lists an application's variables, or commits changes to them.
     Env(EnvArgs),
     /// Commits a change to an application's host, port, health check, migration, volumes, database or Redis.
@@ -88,11 +85,12 @@ pub(crate) enum EverydayCommand {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct ContainerArgs {
-    /// The application's name.
-    name: Label,
-    /// One of its services.
-    service: Option<String>,
+pub(crate) struct ServicesArgs {
+    #[command(flatten)]
+    edit: EditArgs,
+    /// Only these services.
+    #[arg(value_name = "SERVICE")]
+    services: Vec<String>,
 }
 
 #[derive(Debug, Args)]
@@ -141,19 +139,23 @@ pub(super) fn run(
 ) -> Result<ExitCode> {
     match command {
         EverydayCommand::List => list::run(session).map(|()| Exit::Done.into()),
-        EverydayCommand::Logs {
-            of,
-            follow,
-            tail,
-            failed,
-        } => {
-            let mut words = Vec::from_iter(tail.map(|lines| format!("--tail={lines}")));
-            words.extend(follow.then(|| "--follow".to_owned()));
-            words.extend(failed.then(|| "--failed".to_owned()));
-            of.run(session, "logs", None, words)
+        EverydayCommand::Task(command) => app_tasks::run(session, command),
+        EverydayCommand::Stop(ServicesArgs { edit, services }) => {
+            edit.run(global, session, |edit| {
+                instances::stop_or_start(edit, &services, true)
+            })
         }
-        EverydayCommand::Exec { of, node, words } => of.run(session, "exec", node, words),
-        EverydayCommand::Restart(of) => of.run(session, "restart", None, Vec::new()),
+        EverydayCommand::Start(ServicesArgs { edit, services }) => {
+            edit.run(global, session, |edit| {
+                instances::stop_or_start(edit, &services, false)
+            })
+        }
+        EverydayCommand::Scale { edit, scales } => {
+            edit.run(global, session, |edit| instances::scale(edit, &scales))
+        }
+        EverydayCommand::Maintenance { edit, state } => edit.run(global, session, |edit| {
+            maintenance::run(edit, state == "on")
+        }),
         EverydayCommand::Env(args) => args
             .edit
             .run(global, session, |edit| args.run(session, edit, files)),
@@ -177,20 +179,21 @@ pub(super) fn run(
 
 impl EverydayCommand {
     pub(super) fn is_task(&self) -> bool {
-        matches!(
-            self,
-            Self::Logs { .. } | Self::Exec { .. } | Self::Restart(_)
-        )
+        matches!(self, Self::Task(_))
     }
 
     pub(super) fn pull_need(&self) -> Option<PullNeed> {
         match self {
-            Self::Logs { .. } | Self::Exec { .. } | Self::Restart(_) => None,
+            Self::Task(_) => None,
             Self::Env(args) if args.only_lists() => None,
             Self::List => Some(PullNeed::Optional),
             // In an outdated checkout, the previous version is a wrong one.
             Self::Rollback { to: None, .. } => Some(PullNeed::Required),
             Self::Env(EnvArgs { edit, .. })
+            | Self::Stop(ServicesArgs { edit, .. })
+            | Self::Start(ServicesArgs { edit, .. })
+            | Self::Scale { edit, .. }
+            | Self::Maintenance { edit, .. }
             | Self::Rollback { edit, .. }
             | Self::Sync { edit, .. }
             | Self::Remove { edit, .. } => Some(edit.pull_need()),
@@ -226,28 +229,6 @@ impl EnvArgs {
 
     fn only_lists(&self) -> bool {
         self.set.is_empty() && self.secret.is_empty() && self.unset.is_empty()
-    }
-}
-
-impl ContainerArgs {
-    fn run(
-        self,
-        session: &Session<'_>,
-        task: &str,
-        node: Option<NodeName>,
-        words: Vec<String>,
-    ) -> Result<ExitCode> {
-        let mut arguments = vec![format!("stack={}", self.name)];
-        arguments.extend(self.service.map(|name| format!("service={name}")));
-        let options = TaskOptions {
-            component: Some("stacks".parse()?),
-            task: Some(task.to_owned()),
-            arguments,
-            node,
-            yes: false,
-            words,
-        };
-        task::run(session, &options, None)
     }
 }
 

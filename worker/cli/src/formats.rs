@@ -66,6 +66,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         ProgramCommand::Init(_)
         | ProgramCommand::Component(_)
         | ProgramCommand::App(_)
+        | ProgramCommand::Db(_)
         | ProgramCommand::Backup(_)
         | ProgramCommand::Clean(_)
         | ProgramCommand::Node(_)

@@ -7,6 +7,7 @@ mod app;
 mod app_commands;
 mod app_follow;
 mod app_options;
+mod app_tasks;
 mod app_variables;
 pub mod args;
 mod backup;
@@ -17,6 +18,7 @@ mod check;
 mod clean;
 pub mod compat;
 mod component;
+mod db;
 mod diff;
 mod diff_update;
 mod doctor;
@@ -38,6 +40,7 @@ mod init;
 mod manual;
 mod manual_search;
 mod members;
+mod moment;
 mod node;
 mod notify;
 mod options;
@@ -145,13 +148,13 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
 
 /// The cluster that an application's checkout names, for the commands that a developer types there.
 fn remembered_cluster(cli: &CommandLine) -> Option<PathBuf> {
-    use ProgramCommand::{Accept, App, Retry, Status, Traffic};
+    use ProgramCommand::{Accept, App, Db, Retry, Status, Traffic};
     let global = &cli.global;
     let is_wanted = match &cli.command {
         App(_) => global.repo.as_os_str() == "." && !global.repo.join("cluster.yaml").exists(),
         Status(args) if args.wait => !worker_checkout::has_checkout(global),
         // On a worker's machine, these need no checkout.
-        Status(_) | Traffic(_) | Retry { .. } | Accept { .. } => {
+        Status(_) | Traffic(_) | Db(_) | Retry { .. } | Accept { .. } => {
             !worker_checkout::has_checkout(global) && worker_checkout::config_path(global).is_none()
         }
         _ => false,
@@ -187,6 +190,7 @@ fn run_here(
     let exit = match command {
         ProgramCommand::Init(args) => operations::init::run(session, files, &(*args).into()),
         ProgramCommand::App(command) => return app::run(global, session, files, command),
+        ProgramCommand::Db(command) => return db::run(session, command),
         ProgramCommand::Backup(command) => return backup::run(session, files, command),
         ProgramCommand::Node(command) => node::run(global, session, files, command),
         ProgramCommand::Failover(command) => failover::run(global, session, files, command),

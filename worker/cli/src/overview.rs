@@ -8,9 +8,10 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         &[
             ("status", "Show what runs, and what needs attention"),
             ("app", "Add, release and operate applications"),
+            ("db", "Open a SQL shell or a tunnel, or dump a database"),
             ("traffic", "Show requests, failures and response times"),
             ("backup", "Set up, take, verify and restore backups"),
-            ("run", "Run a task, such as logs or a shell"),
+            ("run", "Run a component's task on the nodes"),
             ("pull", "Update the checkout with the worker's releases"),
             ("check", "Validate the definitions"),
             ("diff", "Show what your edits change"),

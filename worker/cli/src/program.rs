@@ -12,6 +12,7 @@ use super::backup::BackupCommand;
 use super::cert::CertCommand;
 use super::clean::CleanArgs;
 use super::component::ComponentCommand;
+use super::db::DbCommand;
 use super::doctor_dns::DnsCheckArgs;
 use super::drill::DrillArgs;
 use super::failover::FailoverCommand;
@@ -262,6 +263,9 @@ pub(super) enum ProgramCommand {
     /// Adds, releases and operates applications; see `windlass help app-add` and `app-commands`.
     #[command(subcommand, display_order = 0)]
     App(AppCommand),
+    /// Opens a SQL shell or a tunnel to a database, dumps it, or shows its slow queries; see `windlass help database-access`.
+    #[command(subcommand, display_order = 0)]
+    Db(DbCommand),
     /// Sets up, takes, verifies and restores backups; see `windlass help backups`.
     #[command(subcommand, display_order = 0)]
     Backup(BackupCommand),
@@ -318,6 +322,7 @@ impl ProgramCommand {
             Self::Backup(BackupCommand::Enable { .. } | BackupCommand::Kit { .. }) => None,
             Self::Status(_)
             | Self::Traffic(_)
+            | Self::Db(_)
             | Self::Backup(_)
             | Self::Clean(_)
             | Self::Drift

@@ -10,6 +10,7 @@ pub mod checkout;
 pub mod checkout_files;
 pub mod console;
 pub mod copies;
+pub mod db;
 pub mod drill;
 pub mod examples;
 mod exit;

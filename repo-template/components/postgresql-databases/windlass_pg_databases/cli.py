@@ -6,6 +6,9 @@ revoke-now    the same without the delay
 revoke-due    the delayed part of `revoke`
 login NAME    logs in as each user of a database
 sql NAME      opens psql as the database's owner; further words are options for it
+dump NAME     sends a dump to `windlass db dump`
+connect NAME  relays a connection through the proxy, for `windlass db tunnel`
+queries NAME  shows the primary's blocked and most expensive queries
 """
 
 import hashlib
@@ -15,13 +18,17 @@ import sys
 from pathlib import Path
 
 from windlass_lib import systemd
-from windlass_lib.errors import Failure
+from windlass_lib.errors import Failure, NotHere
+from windlass_lib.process import run
+from windlass_lib.sql import activity, streams
 
 from . import passwords, server
 from .server import Session
 from .user_plan import OWNER, Database, User
 
 PROGRAM = "/usr/local/sbin/windlass-pg-databases"
+ON_PRIMARY = ("/usr/local/sbin/windlass-postgresql", "exec")
+PRELOAD = "add `pg_stat_statements` to `shared_preload_libraries` in postgresql's `settings`"
 FOLDER = Path("/etc/windlass/databases/postgresql")
 # The fingerprint of a delayed `revoke`.
 DUE = Path("/run/windlass-pg-databases.due")
@@ -86,6 +93,29 @@ def become(user: User) -> None:
     os.environb[b"PGPASSWORD"] = user.password.encode()
 
 
+def reachable_owner(key: str) -> User:
+    """Becomes the database's owner, or passes the task to the next node."""
+    owner = next(user for user in read_database(key).users if user.access == OWNER)
+    become(owner)
+    try:
+        with server.connected(f"use the database {key} from this node"):
+            return owner
+    except Failure as failure:
+        raise NotHere(str(failure)) from None
+
+
+def reachable_database(key: str) -> str:
+    """Leaves the environment to the superuser."""
+    database = reachable_owner(key).database
+    for name in ("PGDATABASE", "PGPASSWORD"):
+        del os.environ[name]
+    return database
+
+
+def as_superuser(script: str) -> str:
+    return run(*ON_PRIMARY, "psql", "-XqAtw", "--set=ON_ERROR_STOP=1", given=script.encode(), name="psql")
+
+
 def dispatch(words: list[str]) -> None:
     match words:
         case ["grant" | "revoke" | "revoke-now" | "revoke-due" as verb]:
@@ -98,8 +128,19 @@ def dispatch(words: list[str]) -> None:
                 with server.connected(f"log in as {user.name}") as session:
                     session.run("SELECT 1")
         case ["sql", key, *options]:
-            become(next(user for user in read_database(key).users if user.access == OWNER))
+            reachable_owner(key)
             os.execvp("psql", ["psql", *options])
+        case ["dump", key]:
+            # The owner may be unable to read rows under row-level security.
+            database = reachable_database(key)
+            streams.dump(
+                database, [*ON_PRIMARY, "pg_dump", *streams.PG_DUMP_OPTIONS], os.environb | {b"PGDATABASE": database.encode()}
+            )
+        case ["connect", key, _address]:
+            owner = reachable_owner(key)
+            streams.relay(streams.Endpoint("postgresql", node_setting("proxy"), 5432, owner.database, owner.name, owner.password))
+        case ["queries", key]:
+            print(activity.of_postgresql(as_superuser, reachable_database(key), PRELOAD))
         case _:
             sys.exit(__doc__)
 
@@ -108,4 +149,5 @@ def main() -> None:
     try:
         dispatch(sys.argv[1:])
     except Failure as failure:
-        sys.exit(f"error: {failure}")
+        print(f"error: {failure}", file=sys.stderr)
+        sys.exit(failure.status)

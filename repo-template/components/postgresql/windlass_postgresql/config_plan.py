@@ -93,6 +93,9 @@ def local_settings(config: Config, disk_size: int) -> dict[str, str]:
         "tcp_keepalives_idle": "10",
         "tcp_keepalives_interval": "5",
         "tcp_keepalives_count": "3",
+        # For `windlass db queries`. Utility statements would be stored with their passwords.
+        "shared_preload_libraries": "pg_stat_statements",
+        "pg_stat_statements.track_utility": "off",
         "log_checkpoints": "off",
         "log_line_prefix": "%q%u@%d ",
     }

@@ -14,13 +14,15 @@ from windlass_lib.docker import DockerError
 from . import lock, ports, progress
 from .builds.server import serve as serve_images
 from .database import move as database_move
-from .definitions import load, load_all
+from .definitions import health_paths, load, load_all
 from .errors import RetryLater, StepError
 from .handover import addresses, drain, instances
 from .keep import keep, sharing
+from .log_archive import archive, search_plan, show as log_show
 from .move import move
+from .one_off import run as one_off
 from .roll import deploy, manual, new_machine, pauses
-from .status import crashes, logs, queries, release, status
+from .status import crashes, logs, queries, release, status, usage
 from .status.socket import serve as serve_status
 from .storage import consent
 from .swarm import jobs
@@ -32,6 +34,7 @@ STEPS = {
     "prune": deploy.prune,
     "require-started": new_machine.require_started,
 }
+DEFAULT_TAIL = 100
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -40,10 +43,11 @@ def _parser() -> argparse.ArgumentParser:
     for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step", "await-edges"):
         verbs.add_parser(verb)
     verbs.add_parser("volumes")
+    verbs.add_parser("top").add_argument("stack")
     verbs.add_parser("judge-release").add_argument("seconds", type=int, help="since the roll began")
     for verb in ("pause", "resume"):
         verbs.add_parser(verb).add_argument("ids", nargs="+", help="of Swarm services")
-    of_service = ("logs", "exec", "restart", "stop", "job")
+    of_service = ("logs", "exec", "run", "locate-run", "end-run", "restart", "stop", "job")
     of_stack = {
         verb: verbs.add_parser(verb)
         for verb in ("status", "digests", "move-plan", "moved", "migrate", "refused", "accept", "await-stack", *of_service)
@@ -53,13 +57,20 @@ def _parser() -> argparse.ArgumentParser:
         if verb in of_service:
             subparser.add_argument("service")
     of_stack["status"].add_argument("--local", action="store_true", help="only what is bound to this node")
-    of_stack["logs"].add_argument("-n", "--tail", type=int, default=100)
+    of_stack["logs"].add_argument("-n", "--tail", type=int, help=f"default: {DEFAULT_TAIL}, or all with --since or --grep")
+    of_stack["logs"].add_argument("--since", type=search_plan.parse_time, default=0, metavar="TIME", help="ISO 8601")
+    of_stack["logs"].add_argument("--until", type=search_plan.parse_time, default=search_plan.NEVER, metavar="TIME")
+    of_stack["logs"].add_argument("--grep", action="append", default=[], metavar="TEXT")
+    of_stack["logs"].add_argument("--hide-probes", action="store_true")
+    of_stack["logs"].add_argument("--local", action="store_true", help="only this node's lines")
     of_stack["logs"].add_argument("-f", "--follow", action="store_true")
     of_stack["logs"].add_argument("--failed", action="store_true", help="the last failed start or job")
     of_stack["logs"].add_argument("--last-error", action="store_true", help="only that line; keeps the log for --failed")
     of_stack["logs"].add_argument("--build", metavar="TAG", help="the build of the image with this tag")
     of_stack["move-plan"].add_argument("--share", default="", metavar="VOLUMES")
     of_stack["exec"].add_argument("words", nargs=argparse.REMAINDER)
+    of_stack["run"].add_argument("detach", help="`true`, or else attached")
+    of_stack["run"].add_argument("words", nargs=argparse.REMAINDER)
     of_stack["job"].add_argument("--timer", action="store_true")
     for verb in ("database-plan", "database-input", "database-step"):
         subparser = verbs.add_parser(verb)
@@ -74,6 +85,20 @@ def _drain_node() -> None:
             if service.kind == "published" and service.may_run_here:
                 instances.await_peer(service)
     drain.drain(docker.find("containers/json", label=STACK))
+
+
+def _log_query(arguments: argparse.Namespace) -> search_plan.Query:
+    default_tail = 0 if arguments.since or arguments.grep else DEFAULT_TAIL
+    return search_plan.Query(
+        stack=arguments.stack,
+        service=arguments.service,
+        since=arguments.since,
+        until=arguments.until,
+        texts=arguments.grep,
+        probe_paths=health_paths(arguments.stack) if arguments.hide_probes else None,
+        tail=default_tail if arguments.tail is None else max(arguments.tail, 1),
+        follow=arguments.follow,
+    )
 
 
 def _run(arguments: argparse.Namespace) -> int:
@@ -91,7 +116,15 @@ def _run(arguments: argparse.Namespace) -> int:
         case "logs" if arguments.failed:
             queries.show_failures(arguments.stack, arguments.service)
         case "logs":
-            queries.show_logs(arguments.stack, arguments.service, max(arguments.tail, 1), arguments.follow)
+            log_show.show(_log_query(arguments), arguments.local)
+        case "top":
+            return usage.show(arguments.stack)
+        case "locate-run":
+            return one_off.locate(arguments.stack, arguments.service)
+        case "run":
+            return one_off.start(arguments.stack, arguments.service, arguments.words, arguments.detach == "true")
+        case "end-run":
+            return one_off.end(arguments.stack, arguments.service)
         case "exec":
             queries.execute(load(arguments.stack), arguments.service, arguments.words)
         case "digests":
@@ -131,6 +164,7 @@ def _run(arguments: argparse.Namespace) -> int:
             threading.Thread(target=crashes.follow, daemon=True).start()
             threading.Thread(target=serve_status, daemon=True).start()
             threading.Thread(target=ports.follow, daemon=True).start()
+            threading.Thread(target=archive.follow, daemon=True).start()
             signal.signal(signal.SIGTERM, ports.stop_following)
             addresses.follow()
         case "serve-images":

@@ -5,7 +5,7 @@ import os
 import re
 from collections import Counter
 from dataclasses import dataclass, field, replace
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from urllib.parse import quote
 
@@ -55,6 +55,22 @@ def sites() -> list[Site]:
     return [parse(Site, site) for site in _read("sites.json")["sites"]]
 
 
+def _maintained() -> list[str]:
+    """An older copy of the component may have no sites.json."""
+    return list(_read("sites.json").get("in_maintenance", [])) if (FOLDER / "sites.json").exists() else []
+
+
+def health_paths(stack: str) -> list[str]:
+    return [path for owner, path in _read("sites.json").get("health_paths", []) if owner == stack]
+
+
+def has_own_logging(stack: str, service: str) -> bool:
+    try:
+        return bool(_read(f"{stack}/services/{service}.json").get("logging"))
+    except FileNotFoundError:
+        return False
+
+
 def registry_logins() -> list[Login]:
     return [(address, user, password) for address, user, password in _read("logins.json")["logins"]]
 
@@ -98,6 +114,8 @@ class Service:
     postgresql: str = ""
     # The commit that its image is built from, if any.
     commit: str = ""
+    # It has `x-stopped`, or is a job that cannot run for that reason.
+    is_stopped: bool = False
 
     def __str__(self) -> str:
         return f"{self.stack}: {self.name} ({short_image(self.compose.image)})"
@@ -161,11 +179,19 @@ class Service:
     def expand(self, text: str) -> str:
         return REFERENCE.sub(lambda found: self.secrets[found[1]] if found[1] else "$", text)
 
-    def mask(self, text: str) -> str:
+    @cached_property
+    def _masks(self) -> dict[str, str]:
+        """The spellings of each secret, the longest secret first, with their replacement."""
+        masks: dict[str, str] = {}
         for name, value in sorted(self.secrets.items(), key=lambda item: -len(item[1])):
             for part in (*value.splitlines(), quote(value, safe=""), json.dumps(value)[1:-1], repr(value)[1:-1]):
                 if len(part) >= SHORTEST_MASKED:
-                    text = text.replace(part, f"${{{name}}}")
+                    masks.setdefault(part, f"${{{name}}}")
+        return masks
+
+    def mask(self, text: str) -> str:
+        for part, replacement in self._masks.items():
+            text = text.replace(part, replacement)
         return text
 
 
@@ -178,12 +204,19 @@ class Stack:
     documents: list[Json] = field(default_factory=list)
     # Its `x-database`.
     database: str = ""
+    # `windlass app maintenance` has closed all of its sites.
+    is_in_maintenance: bool = False
 
     @property
     def home(self) -> str | None:
         """The only node that runs any of it. Such a stack changes in that node's turn alone."""
         names = {name for service in self.services for name in service.nodes}
         return names.pop() if len(names) == 1 else None
+
+    @property
+    def active(self) -> list[Service]:
+        """The services that are not stopped by their definition."""
+        return [service for service in self.services if not service.is_stopped]
 
     def select(self, name: str) -> list[Service]:
         """The service of that name, or all without one."""
@@ -213,15 +246,24 @@ def load(name: str) -> Stack:
         needs = stack.dependencies.get(service, [])
         if late.intersection(needs):
             late.add(service)
-        is_main = compose.image == main
-        server, labels = stack.servers.get(service, Server()), stack.service_labels.get(service, [])
-        starts_first = (stack.replacement or {}).get(service) == "beside"
-        writer, postgresql, is_late = stack.writer, stack.postgresql, service in late
-        commit = stack.commits.get(compose.image, "")
         services.append(
-            Service(name, compose, secrets, writer, server, needs, labels, is_late, is_main, starts_first, postgresql, commit)
+            Service(
+                stack=name,
+                compose=compose,
+                secrets=secrets,
+                writer=stack.writer,
+                server=stack.servers.get(service, Server()),
+                needs=needs,
+                service_labels=stack.service_labels.get(service, []),
+                is_late=service in late,
+                is_main=compose.image == main,
+                starts_first=(stack.replacement or {}).get(service) == "beside",
+                postgresql=stack.postgresql,
+                commit=stack.commits.get(compose.image, ""),
+                is_stopped=service in stack.stopped,
+            )
         )
-    return Stack(name, services, list(documents.values()), stack.database)
+    return Stack(name, services, list(documents.values()), stack.database, name in _maintained())
 
 
 def main_image(composed: list[Compose], servers: dict[str, Server]) -> str:

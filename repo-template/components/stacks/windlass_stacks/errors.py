@@ -6,6 +6,8 @@ from windlass_lib.errors import Failure
 
 # No subclass, because a handler must also catch what the library raises.
 StepError = Failure
+# The exit status that passes a task to the next node.
+NOT_HERE = 75
 # Bytes. Windlass keeps 900 of an error's line, and the command is at its end.
 LONGEST_CAUSE, LONGEST_MESSAGE = 400, 880
 
@@ -25,4 +27,4 @@ class ContainerError(StepError):
 class RetryLater(StepError):
     """Windlass waits and tries again, or tries a task on the next node."""
 
-    status = 75
+    status = NOT_HERE

@@ -56,6 +56,8 @@ class Settings:
     build_memory: int = 0
     build_cache: int = 2 << 30
     build_reserve: int = 1 << 30
+    log_age: int = 14 * 86400
+    log_space: int = 0
 
 
 @dataclass(frozen=True)
@@ -112,6 +114,7 @@ class StackFile:
     late_jobs: list[str] = field(default_factory=list)
     # By image: the commit that it is built from.
     commits: dict[str, str] = field(default_factory=dict)
+    stopped: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True)

@@ -129,3 +129,6 @@ END
 }
 is $'copied\n201\n201' copied pg postgres:15 PGUSER 'psql -Atc'
 is $'copied\n201\n201' copied maria mariadb:10 MYSQL_PWD 'mariadb shop -NBe'
+
+# shellcheck source=tests/tests/applications/data/everyday.sh
+. "$(dirname "$0")/everyday.sh"

@@ -31,7 +31,7 @@ pub use agent::Nodes;
 pub use finding::finding;
 pub use shell::NodesShellExt;
 pub use ssh_config::{JumpNode, SshLogin, SshTarget, SshTargetExt};
-pub use task::{NodesTaskExt, TaskCall};
+pub use task::{NodesTaskExt, StartedTask, TaskCall};
 
 /// How long the worker waits for a connection. Commands, for which a person waits, use the shorter
 /// time of `SshLogin::default`.

@@ -19,7 +19,9 @@ mod tests;
 mod words;
 
 pub use commands::delivery::AppEdit;
-pub use commands::{add, env, list, own_checkout, release, remove, rollback, set, sync};
+pub use commands::{
+    add, env, instances, list, maintenance, own_checkout, release, remove, rollback, set, sync,
+};
 pub(crate) use compose::conflict as stack_conflict;
 pub use options::{
     AddOptions, AppDatabase, AppFollow, AppRedis, AppRelease, AppSettings, AppVolume,

@@ -12,11 +12,11 @@ mod planned;
 mod rolling;
 mod runner;
 mod staged;
+mod stream;
 
 use std::process::ExitCode;
 
-use anyhow::{bail, ensure};
-use windlass_engine::members::Machines;
+use anyhow::bail;
 use windlass_model::ids::ComponentName;
 use windlass_model::model::Model;
 use windlass_render::component;
@@ -31,6 +31,8 @@ use input::ReplayedInput;
 pub use options::TaskOptions;
 pub use planned::RetryRoll;
 pub(super) use runner::cancel_on_signals;
+pub use stream::run_located;
+pub(super) use stream::{TaskStream, candidates};
 
 #[tokio::main]
 pub async fn run(
@@ -80,11 +82,7 @@ async fn run_with_input(
     let Some((model, _)) = session.nodes_despite_errors()? else {
         return Ok(Exit::Findings.into());
     };
-    let mut machines = Machines::from_model(&model);
-    if let Some(node) = &args.node {
-        ensure!(model.nodes.contains_key(node), "no node is named {node}");
-        machines.order = vec![node.clone()];
-    }
+    let machines = candidates(&model, args.node.as_ref())?;
     session.ssh_key().map_err(anyhow::Error::msg)?;
     let nodes = session.nodes(&model)?;
     let catalog = TaskCatalog::read(&nodes, &machines).await;

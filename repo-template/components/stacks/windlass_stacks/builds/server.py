@@ -11,6 +11,10 @@ from ..errors import RetryLater, StepError
 from ..handover import memory
 from ..images import facts as image_facts, prefetch
 from ..keep import layer
+from ..log_archive import search
+from ..log_archive.search_plan import Query
+from ..rendered import parse
+from ..status import usage
 from . import builds, peers as build_peers, transfer as build_transfer
 
 # Seconds between two signs of life. When one cannot be sent, the other node has given up, and the work ends.
@@ -49,5 +53,12 @@ def _answer(stream: BufferedRWPair) -> None:
             build_peers.write(stream, {"result": layer.answer(container)})
         case {"verb": "tables", "stack": stack}:
             build_peers.write(stream, {"result": {"has_tables": data.has_tables(stack)}})
+        case {"verb": "usage", "stack": stack}:
+            build_peers.write(stream, {"result": asdict(usage.measure(stack))})
+        case {"verb": "logs", "query": query}:
+            messages = search.messages(parse(Query, query))
+            build_peers.write(stream, {"result": next(messages)})
+            for found in messages:
+                build_peers.write(stream, found)
         case message:
             build_peers.write(stream, {"result": builds.perform(message, report)})

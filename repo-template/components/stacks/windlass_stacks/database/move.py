@@ -71,8 +71,9 @@ def _carry_out(order: Json, move: DatabaseMove, source: str, is_input: bool) -> 
         case Verb.TRY_SCHEMA | Verb.SEND as verb:
             _send(move, source, is_trial=verb is Verb.TRY_SCHEMA)
         case Verb.START if not is_input:
-            existing = services.deployed(load(stack).select(order["service"])[0].swarm_name(node().name))
-            if not existing or spec.is_stopped(existing["Spec"]):
+            (service,) = load(stack).select(order["service"])
+            existing = services.deployed(service.swarm_name(node().name))
+            if not service.is_stopped and (not existing or spec.is_stopped(existing["Spec"])):
                 manual.restart(stack, order["service"])
         case Verb.FREEZE:
             _freeze(stack)

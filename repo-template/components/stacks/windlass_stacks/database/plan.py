@@ -8,7 +8,7 @@ from enum import StrEnum, auto
 from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
-from ..definitions import Stack
+from ..definitions import Service, Stack
 from ..errors import StepError
 from ..move.plan import State
 from ..storage.plan import name_of, written
@@ -16,6 +16,7 @@ from ..storage.refusals import Refusal
 from ..swarm.spec import DATA, KIND, POSTGRESQL, container_of, environment_of
 
 DATA_FOLDER = re.compile(r"/(var/lib/(postgresql|pgsql)|bitnami/postgresql|home/postgres)(/|$)")
+DATABASE_VARIABLES = ("POSTGRES_DB", "POSTGRESQL_DATABASE", "MARIADB_DATABASE", "MYSQL_DATABASE")
 
 
 @dataclass(frozen=True)
@@ -114,6 +115,25 @@ def choose(wanted: str, has_tables: dict[str, bool]) -> str:
     if wanted or len(filled) > 1:
         raise StepError(f"the container has tables in the databases {', '.join(filled)}. Choose one with `from=NAME`")
     return filled[0]
+
+
+def choose_server(stack: Stack, name: str) -> Service:
+    """The service that `windlass db` means."""
+    servers = [service for service in stack.select(name) if service.engine in ("postgres", "mariadb", "mysql")]
+    if not servers:
+        raise StepError(f"{name or stack.name} runs no PostgreSQL, MariaDB or MySQL")
+    if len(servers) > 1:
+        raise StepError(f"{stack.name} has several databases: name one of {', '.join(server.name for server in servers)}")
+    return servers[0]
+
+
+def choose_for_client(wanted: str, present: list[str], environment: dict[str, str]) -> str:
+    """The database that is named, or else the one that the image has created, or else the only one."""
+    created = [environment[name] for name in DATABASE_VARIABLES if environment.get(name) in present]
+    candidates = [wanted] if wanted else created[:1] or [name for name in present if name != "postgres"] or present
+    if len(candidates) != 1 or candidates[0] not in present:
+        raise StepError(f"choose one of the container's databases with `--database`: {', '.join(present) or 'it has none'}")
+    return candidates[0]
 
 
 def steps(move: DatabaseMove, stack: Stack, here: str, may_replace: bool) -> Json:

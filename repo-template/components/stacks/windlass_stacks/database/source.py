@@ -77,11 +77,11 @@ class Source:
     data_folder: str
     database: str = "template1"
 
-    def _command(self, *words: str) -> list[str]:
+    def command(self, *words: str) -> list[str]:
         return [*self.enter, "sh", "-c", CONNECT, "sh", self.data_folder, self.database, *words]
 
     def sql(self, script: str) -> str:
-        done = attempt_bytes(*self._command(*PSQL), given=script.encode())
+        done = attempt_bytes(*self.command(*PSQL), given=script.encode())
         if done.returncode:
             raise StepError("cannot query the container's PostgreSQL", done.stderr.decode(errors="replace").splitlines()[-5:])
         return done.stdout.decode().strip()
@@ -102,7 +102,7 @@ class Source:
 
     def dump(self, *options: str) -> None:
         """To standard output. Plain SQL, because an older pg_restore cannot read a newer archive."""
-        command = self._command("pg_dump", "--create", "--encoding=UTF8", "--lock-wait-timeout=60000", *options)
+        command = self.command("pg_dump", "--create", "--encoding=UTF8", "--lock-wait-timeout=60000", *options)
         require(*command, problem="the dump did not reach its end", stdin=subprocess.DEVNULL)
 
     def expectation(self) -> str:
@@ -114,7 +114,7 @@ class Source:
     @contextmanager
     def read_only(self) -> Iterator[subprocess.Popen[bytes]]:
         """Holds off clients outside the stack. Unlike a setting, the locks end with this program, and change no file."""
-        with subprocess.Popen(self._command(*PSQL), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+        with subprocess.Popen(self.command(*PSQL), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
             _ask(holder, LOCK)
             yield holder
 

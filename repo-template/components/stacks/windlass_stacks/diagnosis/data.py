@@ -10,6 +10,7 @@ from windlass_lib.process import attempt
 
 from .. import progress
 from ..builds import peers as build_peers
+from ..database.mariadb import MariaDb
 from ..database.source import Source
 from ..definitions import Service, Stack, load, node
 from ..errors import StepError
@@ -23,16 +24,6 @@ PATIENCE, TIMEOUT = 6, 20
 SYSTEM_SCHEMAS = "'information_schema', 'pg_catalog', 'mysql', 'performance_schema', 'sys'"
 COUNT = f"""
 SELECT count(*) FROM information_schema.tables WHERE table_type != 'VIEW' AND table_schema NOT IN ({SYSTEM_SCHEMAS})
-"""
-# It runs in the database's container, so no password leaves that. The query is its argument.
-MARIADB = """
-setting() {
-    eval "value=\\${MARIADB_$1:-\\${MYSQL_$1:-}} file=\\${MARIADB_$1_FILE:-\\${MYSQL_$1_FILE:-/dev/null}}"
-    printf %s "${value:-$(cat "$file")}"
-}
-client=$(command -v mariadb || command -v mysql)
-MYSQL_PWD=$(setting ROOT_PASSWORD) "$client" -u root -NBe "$1" ||
-    MYSQL_PWD=$(setting PASSWORD) "$client" -u "$(setting USER)" -NBe "$1"
 """
 
 
@@ -94,7 +85,7 @@ def has_tables(name: str) -> bool | None:
             for container in instances.containers(server):
                 enter = ("timeout", str(TIMEOUT), "docker", "exec", "-i", container["Id"])
                 if server.engine != "postgres":
-                    return _is_counted(*enter, "sh", "-c", MARIADB, "sh", COUNT)
+                    return int(MariaDb(enter).sql(COUNT)) > 0
                 source = Source(enter, server.server.data)
                 return any(replace(source, database=database).has_tables() for database in source.databases())
     return None

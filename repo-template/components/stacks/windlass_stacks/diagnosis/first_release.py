@@ -17,7 +17,7 @@ PENDING, STARTED = "pending", "started"
 
 def note(stacks: list[Stack]) -> None:
     """Before anything is deployed. A new cluster does not roll back, so a failed first release may have Swarm services."""
-    lasting = {stack.name for stack in stacks for service in stack.services if service.kind in ("published", "internal")}
+    lasting = {stack.name for stack in stacks for service in stack.active if service.kind in ("published", "internal")}
     for record in records.newest_first(RECORD):
         labels = record["Spec"]["Labels"]
         if labels[records.VALUE] == STARTED or labels[records.STACK] not in lasting:

@@ -95,8 +95,8 @@ def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
         has_switched = True
         if service.tcp_ports:
             drain.reopen(service.tcp_ports)
-        # Docker deletes the log with the service.
-        for task in services.running(old)[-1:]:
+        # Docker deletes a log that is not archived with the service.
+        for task in services.running(old)[-1:] if service.compose.logging else []:
             logs.keep(service, task, logs.read(service, task, tail=200), has_failed=False)
     finally:
         tidy(service, update.name, stacks, is_released=has_switched and not is_rollback())

@@ -25,18 +25,18 @@ class NoRoom(StepError):
         )
 
 
-def _bytes(listing: str, keys: str) -> int:
+def listed_bytes(listing: str, keys: str) -> int:
     return 1024 * sum(map(int, re.findall(rf"^(?:{keys}): +(\d+) kB", listing, re.MULTILINE)))
 
 
 def _used(container: Json) -> int:
     """Without cached files, which count as available."""
-    return sum(_bytes(text, "Pss_Anon|Pss_Shmem|SwapPss") for _, text in processes.read(container["Id"], "smaps_rollup"))
+    return sum(listed_bytes(text, "Pss_Anon|Pss_Shmem|SwapPss") for _, text in processes.read(container["Id"], "smaps_rollup"))
 
 
 def measure(service_id: str) -> Usage:
     containers = services.containers({"ID": service_id})
-    available = _bytes(Path("/proc/meminfo").read_text(), "MemAvailable|SwapFree")
+    available = listed_bytes(Path("/proc/meminfo").read_text(), "MemAvailable|SwapFree")
     return Usage(list(map(_used, containers)), available, all(Sockets(container).listening() for container in containers))
 
 

@@ -156,8 +156,9 @@ def _carry_out(order: Json, is_input: bool) -> None:
         case Verb.TURN_BACK:
             starts.turn_back([move for move in starts.stale() if move.key in order["keys"]])
         case Verb.RESTART:
-            existing = services.deployed(starts.defined()[order["stack"], order["service"]].swarm_name(node().name))
-            if not existing or spec.is_stopped(existing["Spec"]):
+            service = starts.defined()[order["stack"], order["service"]]
+            existing = services.deployed(service.swarm_name(node().name))
+            if not service.is_stopped and (not existing or spec.is_stopped(existing["Spec"])):
                 manual.restart(order["stack"], order["service"])
         case Verb.RESUME:
             starts.resume({*order["stopped"]})

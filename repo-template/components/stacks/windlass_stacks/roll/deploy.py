@@ -10,6 +10,7 @@ from threading import Event
 from typing import assert_never
 
 from windlass_lib import docker
+from windlass_lib.docker import Json
 
 from .. import progress
 from ..builds import stored
@@ -25,7 +26,7 @@ from ..move import guard as move_guard
 from ..status import logs
 from ..storage import consent, guard, volumes
 from ..swarm import helpers, job_history, jobs, records, services, spec
-from . import new_machine, plan as roll_plan, retention, update_plan, updates, worker_plan
+from . import new_machine, plan as roll_plan, retention, stopping, update_plan, updates, worker_plan
 from .plan import Chore, Deploy, DeployElsewhere, DeployTogether, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
 
@@ -49,6 +50,8 @@ def prepare(stacks: list[Stack]) -> None:
     if is_rollback():
         for stack in stacks:
             volumes.record_locations(stack)
+        with _lenient_in_rollback():
+            stopping.stop_as_defined(_yet_to_stop(stacks))
     else:
         first_release.note(stacks)
         _admit(due, planned, stacks)
@@ -67,10 +70,15 @@ def prepare(stacks: list[Stack]) -> None:
 def _plan(chosen: list[Stack], stacks: list[Stack]) -> list[Update]:
     """Pulls the images of all that may run here: Swarm may move a service here while the registry is unreachable."""
     planned = []
-    for service in (service for stack in new_machine.built(chosen) for service in stack.services):
+    for service in (service for stack in new_machine.built(chosen) for service in stack.active):
         with _lenient_in_rollback():
             planned.append(updates.plan(service))
     return updates.related(planned, stacks)
+
+
+def _yet_to_stop(stacks: list[Stack]) -> list[tuple[Service, Json]]:
+    """A job that is running is left to finish."""
+    return stopping.running(other for stack in stacks for other in stack.services if other.is_stopped and other.kind != "job")
 
 
 def _admit(due: list[tuple[Stack, Update]], planned: list[Update], stacks: list[Stack]) -> None:
@@ -92,6 +100,7 @@ def _admit(due: list[tuple[Stack, Update]], planned: list[Update], stacks: list[
         refusal for update in planned for refusal in guard.container_data(update, keep_plan.replaced(update, update in replaced))
     ]
     guard.check(replaced, [*database_guard.review(stacks, replaced), *moves], in_containers)
+    stopping.require_saved(_yet_to_stop(stacks))
 
 
 def switch(stacks: list[Stack]) -> None:
@@ -134,7 +143,7 @@ def prune(stacks: list[Stack]) -> None:
 
 def _require_instances(stack: Stack) -> None:
     """In a new cluster the nodes deploy outside of a roll, in any order."""
-    for service in stack.services:
+    for service in stack.active:
         if service.kind == "published" and not any(services.deployed(service.swarm_name(name)) for name in service.nodes):
             raise RetryLater(f"{service} has no instance yet")
 
@@ -184,6 +193,10 @@ def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) ->
                     _remove_strays(stacks)
             case Chore.FORGET_RECORDS:
                 _forget_records(stacks)
+            case Chore.STOP_SERVICES:
+                # Visitors may have written since the first node looked.
+                stopping.require_saved(found := _yet_to_stop(stacks))
+                stopping.stop_as_defined(found)
             case _:
                 assert_never(step)
 

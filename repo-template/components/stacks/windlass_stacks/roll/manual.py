@@ -5,18 +5,21 @@ from windlass_lib.docker import Json
 
 from .. import lock
 from ..definitions import load, load_all, node
+from ..errors import StepError
 from ..handover import drain
 from ..keep import plan as keep_plan
-from ..storage import consent, guard, volumes
+from ..storage import guard, volumes
 from ..swarm import jobs as swarm_jobs, records, services, spec
-from . import new_machine, plan as roll_plan, updates
+from . import new_machine, plan as roll_plan, stopping, updates
 
 
 def restart(stack_name: str, name: str) -> None:
     with lock.exclusive():
         stack, stacks = load(stack_name), load_all()
+        if all(service.is_stopped for service in stack.select(name)):
+            raise StepError(f"{name or stack_name} has `x-stopped`; `windlass app start {stack_name}` starts it")
         chosen = [service for service in stack.select(name) if roll_plan.restarts_here(service, node().name)]
-        planned = updates.related([updates.plan(service) for service in stack.services], stacks) if chosen else []
+        planned = updates.related([updates.plan(service) for service in stack.active], stacks) if chosen else []
         due = [update for update in planned if update.service in chosen and (update.service.kind != "scheduled" or update.is_new)]
         in_containers = [refusal for update in due for refusal in guard.container_data(update, keep_plan.replaced(update, True))]
         # This node's files may differ from what is deployed.
@@ -45,21 +48,12 @@ def stop(stack_name: str, name: str) -> None:
     with lock.exclusive():
         for existing in _stoppable(stack_name, name):
             print(f"stopping {existing['Spec']['Name']}", flush=True)
-            if "Replicated" in existing["Spec"]["Mode"]:
-                services.stop(existing | {"Spec": spec.stopped(existing["Spec"])})
-            else:
-                services.apply(spec.stopped(existing["Spec"]), existing)
+            stopping.stop(existing)
 
 
 def _stoppable(stack_name: str, name: str) -> list[Json]:
-    found = [
-        (service, existing)
-        for service in reversed(load(stack_name).select(name))
-        for swarm_name in sorted({service.swarm_name(node_name) for node_name in service.nodes})
-        for existing in services.pair(swarm_name)
-        if not spec.is_stopped(existing["Spec"])
-    ]
-    consent.require([refusal for service, existing in found for refusal in guard.unsaved(service, existing["Spec"])])
+    found = stopping.running(load(stack_name).select(name))
+    stopping.require_saved(found)
     return [existing for _, existing in found]
 
 
@@ -73,9 +67,10 @@ def moved(stack_name: str) -> None:
 
 
 def migrate(stack_name: str) -> None:
-    """Runs the finished jobs again, as for restored data that is older than the release. Each runs from its first node."""
+    """Runs the finished jobs again, as for restored data that is older than the release."""
     with lock.exclusive():
+        ready = services.ready_nodes().values()
         for service in (service for stack in new_machine.built([load(stack_name)]) for service in stack.services):
-            is_ours = service.kind == "job" and service.nodes[0] == node().name
+            is_ours = roll_plan.migrates_here(service, node().name, ready)
             if is_ours and updates.is_finished_job(update := updates.plan(service)):
                 swarm_jobs.run_once(service, update.wanted, again=True)

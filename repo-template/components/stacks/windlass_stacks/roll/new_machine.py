@@ -69,7 +69,7 @@ def _digest(stacks: list[Stack]) -> str:
 def _require_data(stacks: list[Stack]) -> None:
     here = node().name
     for stack in stacks:
-        mounts = [mount for service in stack.services if service.may_run_here for mount in service.local_data]
+        mounts = [mount for service in stack.active if service.may_run_here for mount in service.local_data]
         if mounts and not os.path.exists(spec.data_marker(stack.name)):
             names = sorted({mount.source if mount.type == "volume" else "NAME" for mount in mounts})
             restores = " and ".join(f"`windlass backup restore volume/{name}`" for name in names)

@@ -84,7 +84,7 @@ def resume(ids: list[str]) -> None:
 
 def await_stack(stack: str) -> None:
     """Until this node's instances pass the health checks of their sites."""
-    for service in definitions.load(stack).services:
+    for service in definitions.load(stack).active:
         if service.kind not in ("published", "internal") or not service.may_run_here:
             continue
         name = service.swarm_name(definitions.node().name)

@@ -1,6 +1,6 @@
 """Decides what `prepare`, `switch` and `prune` do, and in which order. No I/O: `deploy` applies the steps."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 
@@ -58,6 +58,7 @@ class Chore(Enum):
     REMOVE_STRAYS = auto()
     REMOVE_STRAYS_IF_ALL_SWITCHED = auto()
     FORGET_RECORDS = auto()
+    STOP_SERVICES = auto()
 
 
 Step = Deploy | DeployElsewhere | DeployTogether | Provide | Switch | Verify | Chore
@@ -129,7 +130,7 @@ def switch(
     stacks: list[Stack], here: str, is_rollback: bool, is_marked_last: bool, rekeyed: Sequence[Service] = ()
 ) -> list[Step]:
     """`rekeyed` are the databases that get new passwords."""
-    local = [(stack, service) for stack in stacks for service in stack.services if here in service.nodes]
+    local = [(stack, service) for stack in stacks for service in stack.active if here in service.nodes]
     local.sort(key=lambda pair: pair[1] not in rekeyed)
     steps: list[Step] = [Chore.RECORD_RELEASE]
     steps += [Provide(service) for _, service in local]
@@ -145,10 +146,12 @@ def prune(stacks: list[Stack], is_rollback: bool) -> list[Step]:
     # A rollback begins on the last node, while the others still run the newer release.
     if is_rollback:
         return []
-    spread = [service for stack in stacks if not stack.home for service in stack.services]
+    spread = [service for stack in stacks if not stack.home for service in stack.active]
     checks = [Verify(service) for service in spread if service.kind == "internal"]
     late = [Switch(service) for service in spread if service.is_late]
-    return [*late, *checks, Chore.REMOVE_STRAYS_IF_ALL_SWITCHED, Chore.FORGET_RECORDS]
+    # Only now, because the other nodes' edges have closed the site.
+    stops = [Chore.STOP_SERVICES] if any(service.is_stopped for stack in stacks for service in stack.services) else []
+    return [*late, *checks, *stops, Chore.REMOVE_STRAYS_IF_ALL_SWITCHED, Chore.FORGET_RECORDS]
 
 
 def runs_another_release(recorded: str | None, release: str) -> bool:
@@ -181,6 +184,12 @@ def instances_on(node_name: str, deployed: list[Json]) -> list[Json]:
 
 def restarts_here(service: Service, here: str) -> bool:
     """Each node restarts its own instance; a service that Swarm places is restarted from the first of its nodes."""
-    if service.kind == "job" or here not in service.nodes:
+    if service.kind == "job" or service.is_stopped or here not in service.nodes:
         return False
     return service.is_bound or service.nodes[0] == here
+
+
+def migrates_here(service: Service, here: str, ready: Collection[str]) -> bool:
+    """A job runs from the first of its nodes that is up."""
+    first = next((name for name in service.nodes if name in ready), None)
+    return service.kind == "job" and not service.is_stopped and first == here

@@ -10,7 +10,7 @@ from ..database import password_plan
 from ..definitions import Service
 from ..rendered import COMMIT_VARIABLE
 from ..storage import plan as storage_plan
-from ..swarm.spec import DIGEST, ESCAPED_BRACES, SECOND, is_stopped
+from ..swarm.spec import DIGEST, ESCAPED_BRACES, SECOND, STOPPED, is_stopped
 
 # Seconds. After about a minute Swarm starts the new container although the old one is still stopping.
 SWARM_WAITS = 50
@@ -78,7 +78,8 @@ def action(update: Update, is_finished_job: bool, is_rollback: bool) -> Action:
     if is_rollback and update.service.kind == "job":
         return Action.LEAVE
     # The owner may be copying its data for the roll that was refused.
-    if is_rollback and update.existing and is_stopped(update.existing["Spec"]):
+    existing = update.existing["Spec"] if update.existing else None
+    if is_rollback and existing and is_stopped(existing) and STOPPED not in existing["Labels"]:
         return Action.LEAVE
     if is_due(update, is_finished_job):
         return Action.CARRY_OUT

@@ -2,20 +2,18 @@
 
 import os
 import sys
-import threading
 from collections.abc import Iterator
-from contextlib import suppress
 from datetime import UTC, datetime
 
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 from windlass_lib.image_name import ImageName
 
-from ..definitions import Service, Stack, load, node, stack_names
+from ..definitions import Service, Stack, node
 from ..errors import RetryLater, StepError
 from ..handover import instances
 from ..images import images
-from ..swarm import jobs, services, verdicts
+from ..swarm import services
 from ..swarm.spec import SERVICE, STACK
 from . import log_plan, logs
 
@@ -27,33 +25,6 @@ def _sources(stack: Stack, name: str) -> Iterator[tuple[Service, Json]]:
     for existing in docker.find("services", label=f"{STACK}={stack.name}"):
         if service := selected.get(existing["Spec"]["Labels"][SERVICE]):
             yield service, existing
-
-
-def show_logs(stack_name: str, name: str, tail: int, follow: bool) -> None:
-    """Of all nodes, merged by time. A service that was rolled back or removed has only its kept logs."""
-    kept, ready = logs.kept(stack_name, name), services.ready_nodes()
-    is_defined = stack_name in stack_names() and name in ("", *(service.name for service in load(stack_name).services))
-    lines: list[tuple[str, str]] = []
-    followers, read = [], set()
-    for service, existing in _sources(load(stack_name), name) if is_defined or not kept else []:
-        result = jobs.last_result(existing)
-        lines += [(result["time"], f"{service.name} | {line}") for line in result["lines"]]
-        for task in docker.find("tasks", service=existing["ID"]):
-            # Docker would wait for a node that is down.
-            if task.get("NodeID") in ready and verdicts.container_id(task):
-                prefix = f"{service.name}@{ready[task['NodeID']]} |"
-                with suppress(DockerError, OSError):
-                    for time, text in docker.log_lines(task, tail):
-                        lines.append((time, f"{prefix} {logs.shown(service, text)}"))
-                        read.add(task["ID"])
-                if follow and not verdicts.has_ended(task):
-                    followers.append(threading.Thread(target=_follow, args=(service, task, prefix), daemon=True))
-    lines += _kept_lines([log for log in kept if log["task"] not in read])
-    _print(sorted(lines, key=lambda line: line[0])[-tail:])
-    for follower in followers:
-        follower.start()
-    for follower in followers:
-        follower.join()
 
 
 def show_last_error(stack: Stack) -> None:
@@ -90,12 +61,6 @@ def _print(lines: list[tuple[str, str]]) -> None:
         print(time[:19], text, flush=True)
     if not lines:
         print("Nothing was logged.", file=sys.stderr)
-
-
-def _follow(service: Service, task: Json, prefix: str) -> None:
-    with suppress(DockerError, OSError):
-        for time, text in docker.log_lines(task, 0, follow=True):
-            print(f"{time[:19]} {prefix} {logs.shown(service, text)}\n", end="", flush=True)
 
 
 def execute(stack: Stack, name: str, words: list[str]) -> None:

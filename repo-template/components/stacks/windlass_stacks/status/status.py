@@ -19,6 +19,8 @@ from .crash_plan import Kind
 SEARCHED_LINES = 300
 # In place of the version, on a node that runs nothing of the stack and has no problem to report.
 ELSEWHERE = "-"
+# In place of the version of an application with `x-stopped`.
+STOPPED = "stopped"
 
 
 def show(stack: Stack, only_local: bool, is_changing: bool) -> int:
@@ -29,10 +31,18 @@ def show(stack: Stack, only_local: bool, is_changing: bool) -> int:
 
 def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
     """The exit status and the status line. `only_local` judges the present moment of what is bound to this node."""
-    local = [service for service in stack.services if service.may_run_here and (service.is_bound or not only_local)]
+    local = [service for service in stack.active if service.may_run_here and (service.is_bound or not only_local)]
     kinds = ("published", "internal", "scheduled", "job")
     candidates = local if only_local else stack.services
-    main = sorted(candidates, key=lambda service: (not service.is_main, kinds.index(service.kind), service not in local))[:1]
+    main = sorted(
+        candidates,
+        key=lambda service: (
+            not service.is_main,
+            service.is_stopped and service.kind != "published",
+            kinds.index(service.kind),
+            service not in local,
+        ),
+    )[:1]
     version, problems = "unknown", []
     try:
         for service in main:
@@ -51,10 +61,14 @@ def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
                 problems.append(replace(problem, summary=f"{name} {problem.summary}", detail=detail))
         if not problems and not updating and not only_local:
             problems = activity.unfinished(stack.name)
-        if not problems and not updating and _runs_only_elsewhere(stack):
+        if not problems and any(service.is_stopped and not instances.containers(service) for service in main):
+            version = STOPPED
+        elif not problems and not updating and _runs_only_elsewhere(stack):
             version = ELSEWHERE
     except DockerError as error:
         problems = [Problem("Docker cannot be queried", str(error))]
+    if problems and not only_local and stack.is_in_maintenance:
+        return 0, f"{version} (unhealthy during maintenance)"
     code = verdicts.gate_status(problems) if only_local else verdicts.exit_status(problems)
     if code == 1 and not only_local and activity.is_under_way(stack.name):
         code = activity.PLANNED

@@ -219,8 +219,8 @@ def await_tasks(service: Service, existing: Json, is_new: bool, watch: Watch) ->
         )
         match verdicts.of_update(observed):
             case Verdict.HEALTHY:
-                if is_new and up:
-                    # If something else fails, the rollback removes this service.
+                if is_new and up and service.compose.logging:
+                    # If something else fails, the rollback removes this service, whose log is not archived.
                     logs.keep(service, up[-1], logs.read(service, up[-1]), has_failed=False)
                 return
             case Verdict.PROBE_FAILED:

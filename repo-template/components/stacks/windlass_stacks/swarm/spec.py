@@ -20,6 +20,8 @@ DATA = "windlass.data"
 POSTGRESQL = "windlass.postgresql"
 # The component backups sets this label while it restores the stack.
 PAUSED = "windlass.paused"
+# The service is stopped by its definition, so a rollback of that starts it again.
+STOPPED = "windlass.stopped"
 # The service is stopped for the task `move`.
 MOVING = "windlass.moving"
 # On containers: the moves whose copies they use, although their definition names the sources.

@@ -8,7 +8,7 @@ from windlass_lib.docker import Json
 
 from ..definitions import Service
 from ..rendered import Resources
-from .spec import HELD, MOVING, PAUSED, STACK, data_marker, is_stopped
+from .spec import HELD, MOVING, PAUSED, STACK, STOPPED, data_marker, is_stopped
 
 ENDED = ("complete", "failed", "rejected", "shutdown", "orphaned")
 # The exit status after SIGKILL. Docker does not always notice that the kernel sent it for lack of memory.
@@ -120,6 +120,8 @@ def why_stopped(existing: Json) -> str | None:
         return f"is stopped for a restore; once that has ended, `windlass run backups resume {stack}` starts it"
     if {MOVING, HELD} & existing["Spec"]["Labels"].keys():
         return f"is stopped for a move of its data; `windlass run stacks move {stack}` completes it"
+    if STOPPED in existing["Spec"]["Labels"]:
+        return f"is stopped; `windlass app start {stack}` starts it"
     return f"is stopped; `windlass run stacks restart {stack}` starts it" if is_stopped(existing["Spec"]) else None
 
 

@@ -1,0 +1,1 @@
+"""Keeps the containers' logs on their nodes, and searches them."""

@@ -1,0 +1,1 @@
+"""One-off containers with a service's image, variables and volumes."""
