@@ -26,7 +26,6 @@ sys.path.insert(0, "/usr/local/lib/windlass")
 from windlass_lib import systemd
 from windlass_lib.errors import Failure, NotHere
 from windlass_lib.process import attempt
-from windlass_lib.sql import activity, streams
 from windlass_lib.sql.mariadb import identifier, text
 
 FOLDER = Path("/etc/windlass/databases")
@@ -325,11 +324,16 @@ def open_client(name: str, options: list[str]) -> None:
 
 
 def dump(name: str) -> None:
+    # Only the tasks import these, so that rolls also work with an older copy of the library.
+    from windlass_lib.sql import streams
+
     database = reachable_owner(name).database
     streams.dump(database, ["mariadb-dump", "--default-character-set=utf8mb4", *streams.MARIADB_DUMP_OPTIONS, "--", database])
 
 
 def connect(name: str, address: str) -> None:
+    from windlass_lib.sql import streams
+
     owner = reachable_owner(name, address)
     streams.relay(
         streams.Endpoint("mariadb", address or node_setting("address"), 3306, owner.database, owner.name, owner.password)
@@ -337,6 +341,8 @@ def connect(name: str, address: str) -> None:
 
 
 def show_queries(name: str) -> None:
+    from windlass_lib.sql import activity
+
     advice = "add `performance_schema: true` to galera's `settings`"
     print(
         activity.of_mariadb(lambda script: run_sql([script.rstrip(";")], "query MariaDB"), reachable_owner(name).database, advice)

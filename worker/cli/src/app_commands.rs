@@ -42,8 +42,8 @@ pub(crate) enum EverydayCommand {
         #[command(flatten)]
         edit: EditArgs,
         /// `on` prints a new link that opens the site in your browser.
-        #[arg(value_parser = ["on", "off"])]
-        state: String,
+        #[arg(value_name = "on|off", value_parser = ["on", "off"], hide_possible_values = true)]
+        switch: String,
     },
     /// Lists an application's variables, or commits changes to them.
     Env(EnvArgs),
@@ -153,8 +153,8 @@ pub(super) fn run(
         EverydayCommand::Scale { edit, scales } => {
             edit.run(global, session, |edit| instances::scale(edit, &scales))
         }
-        EverydayCommand::Maintenance { edit, state } => edit.run(global, session, |edit| {
-            maintenance::run(edit, state == "on")
+        EverydayCommand::Maintenance { edit, switch } => edit.run(global, session, |edit| {
+            maintenance::run(edit, switch == "on")
         }),
         EverydayCommand::Env(args) => args
             .edit

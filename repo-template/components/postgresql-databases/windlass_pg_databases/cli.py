@@ -20,7 +20,6 @@ from pathlib import Path
 from windlass_lib import systemd
 from windlass_lib.errors import Failure, NotHere
 from windlass_lib.process import run
-from windlass_lib.sql import activity, streams
 
 from . import passwords, server
 from .server import Session
@@ -116,6 +115,21 @@ def as_superuser(script: str) -> str:
     return run(*ON_PRIMARY, "psql", "-XqAtw", "--set=ON_ERROR_STOP=1", given=script.encode(), name="psql")
 
 
+def run_task(verb: str, key: str) -> None:
+    # Only the tasks import these, so that rolls also work with an older copy of the library.
+    from windlass_lib.sql import activity, streams
+
+    if verb == "connect":
+        owner = reachable_owner(key)
+        streams.relay(streams.Endpoint("postgresql", node_setting("proxy"), 5432, owner.database, owner.name, owner.password))
+    elif verb == "dump":
+        # As the superuser, because row-level security may hide rows from the owner.
+        os.environ["PGDATABASE"] = database = reachable_database(key)
+        streams.dump(database, [*ON_PRIMARY, "pg_dump", *streams.PG_DUMP_OPTIONS])
+    else:
+        print(activity.of_postgresql(as_superuser, reachable_database(key), PRELOAD))
+
+
 def dispatch(words: list[str]) -> None:
     match words:
         case ["grant" | "revoke" | "revoke-now" | "revoke-due" as verb]:
@@ -130,17 +144,8 @@ def dispatch(words: list[str]) -> None:
         case ["sql", key, *options]:
             reachable_owner(key)
             os.execvp("psql", ["psql", *options])
-        case ["dump", key]:
-            # The owner may be unable to read rows under row-level security.
-            database = reachable_database(key)
-            streams.dump(
-                database, [*ON_PRIMARY, "pg_dump", *streams.PG_DUMP_OPTIONS], os.environb | {b"PGDATABASE": database.encode()}
-            )
-        case ["connect", key, _address]:
-            owner = reachable_owner(key)
-            streams.relay(streams.Endpoint("postgresql", node_setting("proxy"), 5432, owner.database, owner.name, owner.password))
-        case ["queries", key]:
-            print(activity.of_postgresql(as_superuser, reachable_database(key), PRELOAD))
+        case ["dump" | "connect" | "queries" as verb, key, *_]:
+            run_task(verb, key)
         case _:
             sys.exit(__doc__)
 

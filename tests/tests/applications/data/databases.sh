@@ -83,6 +83,7 @@ set_password "$awkward"
 roll
 is "$all" logins "$awkward"
 is '' logins first-password
+working=$(git rev-parse HEAD)
 
 step "a rollback changes them back"
 set_password third-password
@@ -90,14 +91,14 @@ edit shop 's/psql -l &&/false \&\&/'
 fails roll
 names 'web (app:1) exited with status 1'
 is "$all" logins "$awkward"
-git checkout HEAD~ -- .
+git checkout "$working" -- .
 before=$(containers vps2)
 
 step "an account that does not exist, a moved volume and another PGDATA are refused"
 edit shop 's|POSTGRES_USER: shop|POSTGRES_USER: other, PGDATA: /var/lib/postgresql/data/15|; /^  maria:/,/x-node/s/vps2/vps1/'
 fails roll
 names 'PGDATA: /var/lib/postgresql/data`' 'Windlass cannot change them' 'would be missing on vps1'
-git checkout HEAD~ -- .
+git checkout "$working" -- .
 
 step "a database keeps running while its node cannot pull the new image"
 image nginx mariadb:10.1 'VOLUME /var/lib/mysql'
@@ -105,7 +106,7 @@ edit shop s/mariadb:10/mariadb:10.1/
 fails roll
 names 'cannot be pulled on vps2'
 is "$before" containers vps2
-git checkout HEAD~ -- .
+git checkout "$working" -- .
 
 step "the manual's commands for an upgrade copy every row, and leave the old server's"
 on vps2 'windlass-stacks exec shop maria sh -e' <<'END'

@@ -67,7 +67,7 @@ shows windlass app logs diary private
 names 'worker starts'
 shows windlass app logs diary web
 names url:/up
-shows windlass app logs diary web --hide-probes
+shows windlass app logs diary web --hide-probes --since 1h
 names 'third error'
 lacks url:/up
 fails windlass app logs diary wbe

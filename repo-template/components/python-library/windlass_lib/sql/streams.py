@@ -3,7 +3,7 @@
 import json
 import os
 import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
 
 from ..errors import Failure
@@ -30,10 +30,10 @@ class Endpoint:
     password: str = field(repr=False)
 
 
-def dump(database: str, command: Sequence[str], environment: Mapping[bytes, bytes] | None = None) -> None:
+def dump(database: str, command: Sequence[str]) -> None:
     """Compresses on the node, because the owner's link is the slowest part."""
     print(json.dumps({"database": database}), flush=True)
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, env=environment) as dumper:
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as dumper:
         compressed = subprocess.call(["nice", "gzip", "-3"], stdin=dumper.stdout)
     if compressed or dumper.returncode:
         raise Failure(f"the dump of {database} did not reach its end")

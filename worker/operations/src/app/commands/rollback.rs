@@ -104,7 +104,7 @@ pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
 }
 
 /// An older migration may not understand the newer schema.
-fn about_jobs(change: &RepoChange, stack: &Stack) -> Option<Text> {
+pub(crate) fn about_jobs(change: &RepoChange, stack: &Stack) -> Option<Text> {
     let jobs = stack
         .services
         .iter()

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
 use windlass_model::model::stack::Stack;
-use windlass_model::model::{self, ModelStacksExt as _};
+use windlass_model::model::{self, Model, ModelStacksExt as _};
 use windlass_report::report::message::Text;
 
 use crate::app::commands::env::VariableChanges;
@@ -149,6 +149,15 @@ impl Cluster {
         finish(draft)
     }
 
+    pub(super) fn change(
+        &self,
+        plan: impl FnOnce(&mut StackDraft<'_>) -> Result<()>,
+    ) -> Result<Outcome> {
+        let mut draft = self.edit().draft()?;
+        plan(&mut draft)?;
+        finish(draft)
+    }
+
     pub(super) fn assign(&self, values: &[(&str, &str)]) -> Outcome {
         let mut changes = VariableChanges::default();
         let values = values
@@ -182,9 +191,16 @@ impl Cluster {
         yaml_edit::get(&self.text(file), &[]).unwrap()
     }
 
+    pub(super) fn opened(&self) -> RepoChange {
+        RepoChange::open(&self.session).unwrap()
+    }
+
+    pub(super) fn model(&self) -> Arc<Model> {
+        self.opened().model().unwrap()
+    }
+
     pub(super) fn stack(&self) -> Stack {
-        let model = RepoChange::open(&self.session).unwrap().model().unwrap();
-        model.stack("shop").unwrap().clone()
+        self.model().stack("shop").unwrap().clone()
     }
 
     /// The value that a container gets, with its secrets decrypted.

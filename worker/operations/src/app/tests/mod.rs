@@ -3,5 +3,6 @@
 
 mod cluster;
 mod equivalence;
+mod instances;
 mod settings;
 mod variables;
