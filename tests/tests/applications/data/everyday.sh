@@ -21,7 +21,7 @@ printf 'hosts: [diary.example.org]\non: { stack: diary }\nhealth: { path: /up }\
 stack diary <<'END'
 x-app: &app
   image: REGISTRY/app:1
-  stop_signal: SIGKILL
+  init: true
   environment: { TITLE: "it's {{ a }} $$diary", KEY: "${password}" }
   volumes: ["./motto:/motto:ro"]
 services:
