@@ -1,6 +1,7 @@
 """Stopped services, one-off containers, the table of `top`, and a database's queries."""
 
 from dataclasses import replace
+from functools import partial
 
 from stacks_fixture import CACHE, MIGRATE, WEB, Tables, built, service, shop, volume
 from windlass_lib.sql import activity_plan
@@ -23,6 +24,16 @@ class Stops(Tables):
         self.assertFalse(roll_plan.restarts_here(stopped, "vps1"))
         self.assertEqual(roll_plan.strays([shop(stopped)], [{"Spec": built(stopped)}]), [])
 
+    def test_only_what_nothing_needs_stops_before_the_jobs(self) -> None:
+        worker, proxy = service("worker"), replace(WEB, is_main=False)
+        rows = [
+            ("a worker", shop(WEB, worker), worker, True),
+            ("a web service", shop(WEB, worker), WEB, False),
+            ("a dependency", shop(replace(WEB, needs=["worker"]), worker), worker, False),
+            ("perhaps behind the proxy", shop(proxy, worker), worker, False),
+        ]
+        self.check(roll_plan.stops_early, rows)
+
     def test_a_rollback_undoes_only_a_committed_stop(self) -> None:
         def action(labels: dict[str, str]) -> Action:
             stopped = spec.stopped(built(CACHE))
@@ -36,7 +47,6 @@ class Stops(Tables):
             ("the first", MIGRATE, "vps1", ["vps1", "vps2"], True),
             ("not twice", MIGRATE, "vps2", ["vps1", "vps2"], False),
             ("the first is down", MIGRATE, "vps2", ["vps3", "vps2"], True),
-            ("stopped", replace(MIGRATE, is_stopped=True), "vps1", ["vps1"], False),
         ]
         self.check(roll_plan.migrates_here, rows)
 
@@ -104,4 +114,7 @@ class Databases(Tables):
             ("rows", "VALUES (1, 'a'), (2, 'b')", "VALUES (?, ?), ..."),
             ("a terminal's escape", "SELECT \x1b]x", "SELECT ]x"),
         ]
-        self.check(activity_plan.normalized, rows)
+        mariadb = [("both quotes", r"""SET a = "b\"c", d = 'e\'f'""", "SET a = ?, d = ?")]
+        postgresql = [("its texts", r"""SET "a" = 'C:\', b = E'c\'d', e = $x$f$$g$x$""", 'SET "a" = ?, b = ?, e = ?')]
+        for value, own in ((activity_plan.MARIADB_VALUE, mariadb), (activity_plan.POSTGRESQL_VALUE, postgresql)):
+            self.check(partial(activity_plan.normalized, value=value), rows + own)

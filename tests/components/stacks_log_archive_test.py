@@ -158,11 +158,11 @@ class Archive(Tables):
             archive.collect([self.web])
         for path in self.web.log.parent.iterdir():
             path.unlink()
-        archive.collect([self.web], is_prune_due=True)
+        archive.prune()
         self.assertEqual((self.texts(), self.texts(tail=2), archive.gaps(self.web.folder)), ([*"abcde"], ["d", "e"], []))
         for path in self.web.folder.iterdir():
             os.utime(path, (0, self.now - 15 * 86400))
-        archive.collect([], is_prune_due=True)
+        archive.prune()
         self.assertEqual(list(archive.ROOT.iterdir()), [])
 
     def test_missed_files_are_reported(self) -> None:

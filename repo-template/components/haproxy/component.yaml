@@ -251,7 +251,7 @@ gates:
   # The statistics are for the machine itself.
   - closed: { tcp: 8404 }
   # HAProxy accepts a forward's client before it connects to the target. The clause over `nodes` waits for the target's turn.
-  - each: ['route in [r for r in routes if r.protocol == "tcp" and r.vars?.haproxy?.probe and r.here and not ":" in (r.listen | str)]', other in nodes]
+  - each: ['route in [r for r in routes if r.protocol == "tcp" and r.vars?.haproxy?.probe and not r.closed and r.here and not ":" in (r.listen | str)]', other in nodes]
     when: other.name == (route.servers[0].node or node.name)
     label: "{{ route.servers[0].node or route.servers[0].address }} serves port {{ route.servers[0].port or route.listen }}/tcp"
     command: >-

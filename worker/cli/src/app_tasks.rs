@@ -10,8 +10,8 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_operations::task::{self, TaskOptions};
 
-use super::moment::Moment;
 use super::session::Session;
+use super::time_argument::TimeArgument;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AppTaskCommand {
@@ -69,11 +69,11 @@ pub(crate) struct LogsArgs {
     #[arg(short = 'n', long, value_name = "N")]
     tail: Option<u32>,
     /// The start: a time ago, such as `30m` or `7d`, or a date and time in UTC, such as `2027-01-04 12:00`.
-    #[arg(long, value_name = "TIME", value_parser = Moment::parse)]
-    since: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = TimeArgument::parse)]
+    since: Option<TimeArgument>,
     /// The end, in the same forms.
-    #[arg(long, value_name = "TIME", value_parser = Moment::parse, conflicts_with = "follow")]
-    until: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = TimeArgument::parse, conflicts_with = "follow")]
+    until: Option<TimeArgument>,
     /// Only lines with this text, in any case; may be repeated for alternatives. It is no pattern.
     #[arg(long, value_name = "TEXT", allow_hyphen_values = true, value_parser = NonEmptyStringValueParser::new())]
     grep: Vec<String>,
@@ -90,7 +90,7 @@ pub(crate) struct LogsArgs {
 
 impl LogsArgs {
     fn words(&self, now: Timestamp) -> Result<Vec<String>> {
-        let at = |moment: Moment| moment.at(now).max(Timestamp::UNIX_EPOCH);
+        let at = |moment: TimeArgument| moment.at(now).max(Timestamp::UNIX_EPOCH);
         let (since, until) = (self.since.map(at), self.until.map(at));
         ensure!(
             since.zip(until).is_none_or(|(since, until)| since < until),

@@ -11,8 +11,8 @@ use windlass_report::report::message::Text;
 use windlass_service::traffic::{self, TrafficPeriod};
 
 use super::Exit;
-use super::moment::Moment;
 use super::session::Session;
+use super::time_argument::TimeArgument;
 
 const MOST_NAMES: usize = 20;
 
@@ -21,11 +21,11 @@ pub(super) struct TrafficArgs {
     /// An application or a site, whose routes are shown too (default: the sums of every site).
     name: Option<String>,
     /// The start: a time ago, such as `30m` or `7d`, or a date and time in UTC, such as `2027-01-04 12:00`.
-    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = Moment::parse)]
-    since: Moment,
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = TimeArgument::parse)]
+    since: TimeArgument,
     /// The end, in the same forms (default: now).
-    #[arg(long, value_name = "TIME", value_parser = Moment::parse)]
-    until: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = TimeArgument::parse)]
+    until: Option<TimeArgument>,
 }
 
 pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Result<Exit> {

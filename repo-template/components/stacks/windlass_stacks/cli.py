@@ -94,7 +94,8 @@ def _log_query(arguments: argparse.Namespace) -> search_plan.Query:
         service=arguments.service,
         since=arguments.since,
         until=arguments.until,
-        texts=arguments.grep,
+        # Python 3.11 turns the value `--` into an empty list.
+        texts=["--" if text == [] else text for text in arguments.grep],
         probe_paths=health_paths(arguments.stack) if arguments.hide_probes else None,
         tail=default_tail if arguments.tail is None else max(arguments.tail, 1),
         follow=arguments.follow,

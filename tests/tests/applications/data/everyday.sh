@@ -94,9 +94,9 @@ kill "$follower"
 step "a flood loses only its own oldest lines, and that is reported"
 say vps1 web 'busybox yes flood-of-a-line-that-is-long-enough-to-fill-the-share-soon-0123456789012345678901234567890123456789 | busybox head -n 1200000; echo flood over'
 eventually finds 'flood over' web --grep 'flood over'
+eventually on vps1 "[ \$(du -sm /var/lib/docker/windlass-logs/diary | cut -f1) -le 135 ]"
 shows windlass app logs diary --since 1h --grep 'worker starts' --grep 'third error'
 names 'worker starts' 'third error' 'lines of web@vps1 from' 'were dropped'
-[ "$(on vps1 'du -sm /var/lib/docker/windlass-logs/diary | cut -f1')" -le 135 ] || fail "the flood exceeds its share"
 shows windlass app logs shop --grep 'ready to accept'
 names pg@vps2
 
@@ -162,6 +162,17 @@ is 0 count diary_
 is stopped on vps1 'windlass-stacks status diary'
 fails windlass app restart diary
 names 'windlass app start diary'
+
+step "a stopped service keeps its storage under another name too"
+windlass app stop shop maria
+roll
+edit shop 's/^  maria:/  renamed:/; s/"maria:/"other:/; s/{ maria: {} }/{ other: {} }/; s/pg, maria,/pg,/'
+fails roll
+names 'shop_maria' 'windlass run stacks accept'
+git checkout HEAD~ -- .
+commit
+windlass app start shop
+roll
 
 step "a failed start is rolled back to the stop, and the next one serves"
 windlass app start diary

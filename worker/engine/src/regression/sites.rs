@@ -425,7 +425,7 @@ fn forwards(
         .model
         .forwards
         .values()
-        .filter(|it| it.allow.is_none())
+        .filter(|it| it.allow.is_none() && !it.further().is_closed())
     {
         let ports = forward
             .listen

@@ -123,7 +123,7 @@ pub struct FurtherKeys {
     forward: Option<Arc<WrittenForward>>,
     /// Of a site: the stack in `on`. Of a forward: the stack in `to`.
     pub stack: Option<String>,
-    /// Whether a site's service has `x-stopped`.
+    /// Whether the service of a site or forward has `x-stopped`.
     pub(super) is_stopped: bool,
     /// Of a forward to a stack: the nodes that publish the port. `to.node` is the first.
     pub instances: Vec<NodeName>,
@@ -188,7 +188,7 @@ impl FurtherKeys {
         Some(&self.site.as_ref()?.closed).filter(|closed| closed.value)
     }
 
-    /// Whether visitors get the maintenance page.
+    /// Whether a site shows its maintenance page, or a forward leads to a stopped service.
     pub fn is_closed(&self) -> bool {
         self.closed().is_some() || self.is_stopped
     }

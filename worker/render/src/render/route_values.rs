@@ -663,6 +663,9 @@ fn forward_route<'a>(
     {
         value.insert("by_name".into(), Value::from(true));
     }
+    if forward.further().is_closed() {
+        value.insert("closed".into(), Value::from(true));
+    }
     let proxy = forward.to.proxy_protocol;
     value.extend(proxy.map(|own| ("proxy_protocol".into(), text(own.as_str()))));
     let allow = forward.allow.as_ref();

@@ -65,7 +65,10 @@ def connect(dataset: Dataset) -> Live:
                 if not is_starting:
                     raise Failure(f"{service} does not accept connections. If it is no database, add {dataset.name} to `exclude`")
         elif waited > RESTART:
-            raise Failure(f"{service} is not running. On a new machine, run `windlass run stacks moved {stack}` first")
+            raise Failure(
+                f"{service} is not running. If you have stopped it, run `windlass app start {stack} {service}`. "
+                f"On a new machine, run `windlass run stacks moved {stack}` first"
+            )
         time.sleep(1)
 
 

@@ -4,6 +4,7 @@ Totals need a restart of the server, so samples of the running queries always co
 """
 
 import json
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -25,6 +26,8 @@ class Statements:
     # The first that the server accepts is used.
     blocked: list[str]
     totals: str
+    # Matches a value in a query.
+    value: re.Pattern[str]
 
 
 def of_postgresql(sql: Sql, database: str, advice: str) -> str:
@@ -47,7 +50,7 @@ def of_postgresql(sql: Sql, database: str, advice: str) -> str:
             AND query !~ 'pg_stat_(activity|statements)|pg_sleep[(][$]1[)]$'
         ORDER BY total_exec_time DESC LIMIT {MOST_ROWS};
         ROLLBACK;"""
-    return _report(sql, Statements(sample, [blocked], totals), advice)
+    return _report(sql, Statements(sample, [blocked], totals, activity_plan.POSTGRESQL_VALUE), advice)
 
 
 def of_mariadb(sql: Sql, database: str, advice: str) -> str:
@@ -74,35 +77,33 @@ def of_mariadb(sql: Sql, database: str, advice: str) -> str:
         SELECT JSON_ARRAY(sum_timer_wait / 1e12, count_star, digest_text)
         FROM performance_schema.events_statements_summary_by_digest
         WHERE schema_name = {name} ORDER BY sum_timer_wait DESC LIMIT {MOST_ROWS};"""
-    return _report(sql, Statements(sample, blocked, totals), advice)
+    return _report(sql, Statements(sample, blocked, totals, activity_plan.MARIADB_VALUE), advice)
 
 
-def _rows(sql: Sql, script: str) -> list[Any]:
-    return [json.loads(line) for line in sql(script).split("\n") if line]
-
-
-def _first_accepted(sql: Sql, scripts: list[str]) -> list[Any]:
+def _rows(sql: Sql, scripts: list[str], value: re.Pattern[str]) -> list[Any]:
+    """Those of the first script that succeeds. Every text in them is a query."""
     try:
-        return _rows(sql, scripts[0])
+        rows = [json.loads(line) for line in sql(scripts[0]).split("\n") if line]
     except Failure:
         if len(scripts) == 1:
             raise
-        return _first_accepted(sql, scripts[1:])
+        return _rows(sql, scripts[1:], value)
+    return [row and [activity_plan.normalized(cell, value) if isinstance(cell, str) else cell for cell in row] for row in rows]
 
 
-def _totals(sql: Sql, script: str) -> list[Total] | None:
+def _totals(sql: Sql, statements: Statements) -> list[Total] | None:
     try:
-        rows = _rows(sql, script)
+        rows = _rows(sql, [statements.totals], statements.value)
     except Failure:
         return None
     return None if None in rows else [Total(float(seconds), calls, query or "") for seconds, calls, query in rows]
 
 
 def _report(sql: Sql, statements: Statements, advice: str) -> str:
-    sampled = [query for (query,) in _rows(sql, statements.sample * SAMPLES)]
+    sampled = [query for (query,) in _rows(sql, [statements.sample * SAMPLES], statements.value)]
     sections = [
-        activity_plan.blocked_section([Blocked(*row) for row in _first_accepted(sql, statements.blocked)]),
+        activity_plan.blocked_section([Blocked(*row) for row in _rows(sql, statements.blocked, statements.value)]),
         activity_plan.sampled_section(sampled, SAMPLES, SECONDS),
-        activity_plan.totals_section(_totals(sql, statements.totals), advice),
+        activity_plan.totals_section(_totals(sql, statements), advice),
     ]
     return "\n\n".join(map("\n".join, sections))

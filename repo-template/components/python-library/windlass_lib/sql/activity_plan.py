@@ -8,7 +8,13 @@ from dataclasses import dataclass
 MOST_ROWS = 10
 LONGEST_QUERY = 200
 # Queries are cut, so a text may lack its closing quote. `$1` is a parameter, and `t1` a name.
-LITERAL = re.compile(r"'(?:[^'\\]|\\.?|'')*(?:'|$)|(?<![\w$])(?:0x[0-9a-fA-F]+|\d+(?:\.\d+)?)\b", re.DOTALL)
+NUMBER = r"(?<![\w$])(?:0x[0-9a-fA-F]+|\d+(?:\.\d+)?)\b"
+ESCAPING_TEXT = r"'(?:[^'\\]|\\.?|'')*(?:'|\Z)"
+MARIADB_VALUE = re.compile("|".join([ESCAPING_TEXT, ESCAPING_TEXT.replace("'", '"'), NUMBER]), re.DOTALL)
+# Only `E'…'` has escapes, and `$tag$…$tag$` is a text too.
+POSTGRESQL_VALUE = re.compile(
+    rf"(?<!\w)[Ee]{ESCAPING_TEXT}|'(?:[^']|'')*(?:'|\Z)|(?<![\w$])(\$(?:[A-Za-z_]\w*)?\$).*?(?:\1|\Z)|{NUMBER}", re.DOTALL
+)
 LIST = re.compile(r"(\?|\$\d+)(?: ?, ?(?:\?|\$\d+)){2,}")
 ROWS = re.compile(r"(\([?.,$\d ]+\))(?: ?, ?\([?.,$\d ]+\))+")
 
@@ -35,9 +41,9 @@ class Total:
         return 1000 * self.seconds / max(self.calls, 1)
 
 
-def normalized(query: str) -> str:
+def normalized(query: str, value: re.Pattern[str]) -> str:
     """Without its values, which may be visitors' data, so that calls of one query count together."""
-    words = "".join(letter if letter.isprintable() else " " for letter in LITERAL.sub("?", query)).split()
+    words = "".join(letter if letter.isprintable() else " " for letter in value.sub("?", query)).split()
     text = ROWS.sub(r"\1, ...", LIST.sub(r"\1, ...", " ".join(words)))
     return text if len(text) <= LONGEST_QUERY else f"{text[: LONGEST_QUERY - 80]} ... {text[-75:]}"
 
@@ -45,9 +51,9 @@ def normalized(query: str) -> str:
 def blocked_section(found: Sequence[Blocked]) -> list[str]:
     lines = ["Blocked now:" if found else "No query is blocked."]
     for wait in sorted(found, key=lambda wait: -wait.seconds)[:MOST_ROWS]:
-        lines.append(f"  session {wait.session} has waited {wait.seconds} s: {normalized(wait.query)}")
+        lines.append(f"  session {wait.session} has waited {wait.seconds} s: {wait.query}")
         if wait.blocker is not None:
-            doing = normalized(wait.blocker_query) if wait.blocker_query else "idle"
+            doing = wait.blocker_query or "idle"
             lines.append(f"    for session {wait.blocker}, in a transaction for {wait.blocker_seconds or 0} s: {doing}")
     return lines + ([f"  and {len(found) - MOST_ROWS} more"] if len(found) > MOST_ROWS else [])
 
@@ -56,7 +62,7 @@ def sampled_section(queries: Sequence[str], samples: int, seconds: int) -> list[
     """`queries` has an entry for each session that was active in a sample."""
     if not queries:
         return [f"No query was running in {samples} samples over {seconds} s."]
-    busiest = Counter(map(normalized, queries)).most_common(MOST_ROWS)
+    busiest = Counter(queries).most_common(MOST_ROWS)
     rows = (f"  {count / samples:8.2f}  {query}" for query, count in busiest)
     return [f"Running during the last {seconds} s:", "  SESSIONS  QUERY", *rows]
 
@@ -64,5 +70,5 @@ def sampled_section(queries: Sequence[str], samples: int, seconds: int) -> list[
 def totals_section(totals: Sequence[Total] | None, advice: str) -> list[str]:
     if totals is None:
         return [f"The server keeps no totals. To turn them on, {advice}."]
-    rows = (f"  {total.seconds:10,.1f}  {total.calls:11,}  {total.mean_ms:9,.1f}  {normalized(total.query)}" for total in totals)
+    rows = (f"  {total.seconds:10,.1f}  {total.calls:11,}  {total.mean_ms:9,.1f}  {total.query}" for total in totals)
     return ["Most expensive since the statistics began:", f"  {'SECONDS':>10}  {'CALLS':>11}  {'MEAN MS':>9}  QUERY", *rows]

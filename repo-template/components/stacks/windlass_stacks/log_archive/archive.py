@@ -31,8 +31,8 @@ DOCKER = Path("/var/lib/docker")
 ROOT = DOCKER / "windlass-logs"
 LOCK = "/run/windlass-stacks.logs"
 GAPS = "gaps"
-# Seconds between two searches for rotated files: usually, and while a container floods. Then for containers, and for old files.
-IDLE, BUSY, RELIST, PRUNE = 2, 0.2, 15, 600
+# Seconds between two searches for rotated files: usually, and while a container floods. Then for new containers.
+IDLE, BUSY, RELIST = 2, 0.2, 15
 
 
 @dataclass(frozen=True)
@@ -141,6 +141,12 @@ def stored(stack: str, service: str = "", only_released: bool = False) -> Iterat
                 yield LogFile(str(path), path.parent.name, facts.st_blocks * 512, facts.st_mtime_ns)
 
 
+def prune() -> None:
+    """Deletes what is too old, or exceeds its stack's share."""
+    with locks.on_file(LOCK):
+        _prune()
+
+
 def _prune() -> None:
     by_stack = {folder.name: list(stored(folder.name, only_released=True)) for folder in ROOT.iterdir()}
     disk, used = shutil.disk_usage(ROOT), sum(file.size for found in by_stack.values() for file in found)
@@ -160,7 +166,7 @@ def _prune() -> None:
             (ROOT / stack).rmdir()
 
 
-def collect(found: list[Container], is_prune_due: bool = False) -> bool:
+def collect(found: list[Container]) -> bool:
     """Links the containers' new files. Returns whether there were any."""
     has_linked = False
     ROOT.mkdir(mode=0o700, exist_ok=True)
@@ -169,8 +175,6 @@ def collect(found: list[Container], is_prune_due: bool = False) -> bool:
             # The container or a rotated file may have just been removed.
             with suppress(FileNotFoundError, StepError):
                 has_linked |= _link(container)
-        if has_linked or is_prune_due:
-            _prune()
     return has_linked
 
 
@@ -186,9 +190,9 @@ def _finish_runs(found: list[Container]) -> None:
                 one_off.remove(details["Name"].lstrip("/"))
 
 
-def catch_up(is_prune_due: bool = False) -> list[Container]:
+def catch_up() -> list[Container]:
     found = containers()
-    collect(found, is_prune_due)
+    collect(found)
     _finish_runs(found)
     return found
 
@@ -196,19 +200,20 @@ def catch_up(is_prune_due: bool = False) -> list[Container]:
 def follow() -> None:
     running: list[Container] = []
     listed = pruned = -float("inf")
-    pause, last_error = float(IDLE), ""
+    pause, prune_seconds, last_error = float(IDLE), 0.0, ""
     while True:
         try:
             if events.wait(pause) or time.monotonic() - listed > RELIST:
                 listed = time.monotonic()
-                is_prune_due = listed - pruned > PRUNE
                 node.cache_clear()
-                running = [container for container in catch_up(is_prune_due) if container.is_running]
-                if is_prune_due:
-                    pruned = listed
-                    one_off.remove_abandoned()
+                running = [container for container in catch_up() if container.is_running]
             else:
                 pause = BUSY if collect(running) else min(1.5 * pause, IDLE)
+            if time.monotonic() - pruned > quota_plan.prune_interval(prune_seconds, is_flooded=pause < IDLE):
+                pruned, began = time.monotonic(), time.thread_time()
+                prune()
+                prune_seconds = time.thread_time() - began
+                one_off.remove_abandoned()
             last_error = ""
         except (StepError, OSError, ValueError, http.client.HTTPException) as error:
             if repr(error) != last_error:

@@ -47,6 +47,11 @@ def share(configured: int, disk_size: int, free: int, used: int, stacks: int) ->
     return min(configured or disk_size // 10, (free + used) // 2) // max(stacks, 1)
 
 
+def prune_interval(last_seconds: float, is_flooded: bool) -> float:
+    """Seconds. Pruning looks at every file, so the time that it last took limits how often it runs."""
+    return max(1, 20 * last_seconds) if is_flooded else max(30, 500 * last_seconds)
+
+
 def excess(files: Sequence[LogFile], allowed: int) -> list[LogFile]:
     """The oldest files of the stack's noisiest services, until the rest fits."""
     by_service: dict[str, list[LogFile]] = defaultdict(list)

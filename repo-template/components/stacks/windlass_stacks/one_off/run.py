@@ -14,9 +14,10 @@ from windlass_lib.image_name import ImageName
 from ..definitions import Service, load, node
 from ..errors import NOT_HERE, RetryLater, StepError
 from ..log_archive import archive
+from ..move import activity
 from ..roll import updates
 from ..storage import volumes
-from ..swarm import records, spec
+from ..swarm import records, spec, verdicts
 from . import containers, plan as run_plan
 from .plan import Request
 
@@ -60,8 +61,17 @@ def start(stack: str, name: str, words: list[str], is_detached: bool) -> int:
     return 0
 
 
+def _require_settled(stack: str) -> None:
+    """What a run wrote during a restore or a move would be lost."""
+    for existing in docker.find("services", label=f"{spec.STACK}={stack}"):
+        if {spec.PAUSED, spec.MOVING, spec.HELD} & existing["Spec"]["Labels"].keys():
+            raise StepError(f"{stack} {verdicts.why_stopped(existing)}")
+    if activity.is_under_way(stack):
+        raise StepError(f"the data of {stack} is being moved; try again when that has ended")
+
+
 def _create(service: Service, name: str, request: Request) -> None:
-    updates.require_unpaused(service.stack)
+    _require_settled(service.stack)
     # Standard output is the command's.
     with redirect_stdout(sys.stderr):
         update = updates.plan(service)

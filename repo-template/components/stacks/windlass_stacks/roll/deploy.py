@@ -32,7 +32,7 @@ from .update_plan import Action, Update
 
 # Tells `switch` that this node is the last to roll back, so what the failed release added can go.
 LAST_TO_ROLL_BACK = Path("/run/windlass-stacks.last")
-# Each update may query another node, which accepts eight connections from this one.
+# Each update may query another node, which limits the connections from this one.
 WORKERS_AT_ONCE = 4
 
 
@@ -55,6 +55,10 @@ def prepare(stacks: list[Stack]) -> None:
     else:
         first_release.note(stacks)
         _admit(due, planned, stacks)
+        # Before the jobs, whose migrations a worker may have been stopped for.
+        stopping.stop_as_defined(
+            [pair for pair in _yet_to_stop(stacks) if roll_plan.stops_early(by_name[pair[0].stack], pair[0])]
+        )
     rekeyed = roll_plan.with_new_passwords(due)
     early = [update for stack, update in due if roll_plan.may_change_early(stack, update, rekeyed)]
     if not is_rollback():
@@ -100,7 +104,24 @@ def _admit(due: list[tuple[Stack, Update]], planned: list[Update], stacks: list[
         refusal for update in planned for refusal in guard.container_data(update, keep_plan.replaced(update, update in replaced))
     ]
     guard.check(replaced, [*database_guard.review(stacks, replaced), *moves], in_containers)
-    stopping.require_saved(_yet_to_stop(stacks))
+    _admit_stops(planned, stacks)
+
+
+def _admit_stops(planned: list[Update], stacks: list[Stack]) -> None:
+    _require_stoppable(_yet_to_stop(stacks))
+    # A stopped service that is renamed loses its Swarm service, from which its start would learn of its former storage.
+    stopped = [service for stack in new_machine.built(stacks) for service in stack.services if service.is_stopped]
+    unknown = [service for service in stopped if service.kind != "job" and not stopping.deployed([service])]
+    if unknown and updates.strays(stacks):
+        related = updates.related([*planned, *map(updates.plan, unknown)], stacks)
+        consent.require(list(guard.losses(related[len(planned) :])))
+
+
+def _require_stoppable(found: list[tuple[Service, Json]]) -> None:
+    """The end of a restore would start a paused service again."""
+    for name in {service.stack for service, _ in found}:
+        updates.require_unpaused(name)
+    stopping.require_saved(found)
 
 
 def switch(stacks: list[Stack]) -> None:
@@ -195,7 +216,7 @@ def _apply(steps: Iterable[Step], stacks: list[Stack], planned: list[Update]) ->
                 _forget_records(stacks)
             case Chore.STOP_SERVICES:
                 # Visitors may have written since the first node looked.
-                stopping.require_saved(found := _yet_to_stop(stacks))
+                _require_stoppable(found := _yet_to_stop(stacks))
                 stopping.stop_as_defined(found)
             case _:
                 assert_never(step)

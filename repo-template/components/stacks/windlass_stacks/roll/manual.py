@@ -9,7 +9,7 @@ from ..errors import StepError
 from ..handover import drain
 from ..keep import plan as keep_plan
 from ..storage import guard, volumes
-from ..swarm import jobs as swarm_jobs, records, services, spec
+from ..swarm import job_history, jobs as swarm_jobs, records, services, spec
 from . import new_machine, plan as roll_plan, stopping, updates
 
 
@@ -73,4 +73,8 @@ def migrate(stack_name: str) -> None:
         for service in (service for stack in new_machine.built([load(stack_name)]) for service in stack.services):
             is_ours = roll_plan.migrates_here(service, node().name, ready)
             if is_ours and updates.is_finished_job(update := updates.plan(service)):
-                swarm_jobs.run_once(service, update.wanted, again=True)
+                if service.is_stopped:
+                    job_history.forget_finish(service, update.wanted)
+                    print(f"{service.name} is stopped, and runs when {stack_name} is next started")
+                else:
+                    swarm_jobs.run_once(service, update.wanted, again=True)

@@ -96,6 +96,14 @@ def with_new_passwords(planned: list[tuple[Stack, Update]]) -> set[str]:
     return {stack.name for stack, update in planned if update.password_changes}
 
 
+def stops_early(stack: Stack, service: Service) -> bool:
+    """Whether `x-stopped` may take effect before the edges have closed the sites: nothing that serves needs it."""
+    is_needed = any(service.name in other.needs for other in stack.services)
+    # A proxy may reach any service without `depends_on`. One that has it names what it needs.
+    has_proxy = any(other.kind == "published" and not other.is_main and not other.needs for other in stack.services)
+    return service.kind == "scheduled" or (service.kind == "internal" and not service.engine and not is_needed and not has_proxy)
+
+
 def may_change_early(stack: Stack, update: Update, rekeyed: set[str]) -> bool:
     """Whether another node than its own may deploy it, so that it needs its image and folders before its node's turn."""
     is_new_on_one_node = update.is_new and len(update.service.nodes) == 1
@@ -192,4 +200,4 @@ def restarts_here(service: Service, here: str) -> bool:
 def migrates_here(service: Service, here: str, ready: Collection[str]) -> bool:
     """A job runs from the first of its nodes that is up."""
     first = next((name for name in service.nodes if name in ready), None)
-    return service.kind == "job" and not service.is_stopped and first == here
+    return service.kind == "job" and first == here

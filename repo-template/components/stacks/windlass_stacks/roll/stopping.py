@@ -10,15 +10,18 @@ from ..storage import consent, guard
 from ..swarm import records, services, spec
 
 
-def running(chosen: Iterable[Service]) -> list[tuple[Service, Json]]:
-    """Their Swarm services on all nodes that have yet to stop, dependants first."""
+def deployed(chosen: Iterable[Service]) -> list[tuple[Service, Json]]:
+    """Their Swarm services on all nodes, dependants first."""
     return [
         (service, existing)
         for service in reversed(list(chosen))
         for swarm_name in sorted({service.swarm_name(node_name) for node_name in service.nodes})
         for existing in services.pair(swarm_name)
-        if not spec.is_stopped(existing["Spec"])
     ]
+
+
+def running(chosen: Iterable[Service]) -> list[tuple[Service, Json]]:
+    return [(service, existing) for service, existing in deployed(chosen) if not spec.is_stopped(existing["Spec"])]
 
 
 def require_saved(found: list[tuple[Service, Json]]) -> None:

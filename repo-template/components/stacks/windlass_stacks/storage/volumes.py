@@ -1,6 +1,7 @@
 """Makes sure that a service finds its data, and can write to it."""
 
 import os
+from dataclasses import replace
 
 from windlass_lib import docker
 from windlass_lib.process import attempt
@@ -41,7 +42,12 @@ def moves(stack: Stack) -> list[Refusal]:
     for volume, place in volume_plan.locations(stack).items():
         before = records.get("volume", f"{stack.name} {volume}") or unrecorded.get(volume)
         if before and before != place:
-            found.append(refusals.of_move(stack.name, volume, before, place, destinations.get(volume)))
+            refusal = refusals.of_move(stack.name, volume, before, place, destinations.get(volume))
+            if not any(volume in volume_plan.mounted(service, shared_folder) for service in stack.active):
+                refusal = replace(
+                    refusal, remedy=f"Only a running service's data can move: run `windlass app start {stack.name}`"
+                )
+            found.append(refusal)
     return found
 
 

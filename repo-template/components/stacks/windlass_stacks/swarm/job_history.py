@@ -52,3 +52,9 @@ def forget_newer(job: Service, spec: Json) -> None:
         if labels[records.STACK] == job.stack and labels[records.VALUE] in newer:
             records.forget(record)
     _save(job, {version: has_finished for version, has_finished in history.items() if version not in newer})
+
+
+def forget_finish(job: Service, spec: Json) -> None:
+    """The job then runs at its next deployment, although its definition stays."""
+    forget_newer(job, spec)
+    records.drop("job", spec["Labels"][DIGEST])

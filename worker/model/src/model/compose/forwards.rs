@@ -28,6 +28,8 @@ pub(super) fn resolve(
         match target(forward, &name, stacks) {
             Ok((service, port)) => {
                 forward.further.instances.clone_from(&service.nodes);
+                forward.further.is_stopped = (stacks.iter())
+                    .any(|it| it.name == name && it.stopped.contains(service.name.as_str()));
                 let to = &mut forward.make_mut().to;
                 to.value.node = service.nodes.first().map(|node| to.with(node.clone()));
                 to.value.port = port.map(|port| to.with(Port::new(port)));

@@ -17,6 +17,8 @@ use crate::setup::yaml_edit::{self, scalar};
 
 const STOPPED: &str = "x-stopped";
 const NODE: &str = "x-node";
+/// The limit of a Compose file.
+const MOST_REPLICAS: usize = 100;
 
 /// An argument of `app scale`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -180,7 +182,10 @@ pub(crate) fn plan_scale(draft: &mut StackDraft<'_>, scales: &[ServiceScale]) ->
             apply(draft, &scale.service, setting)?;
         }
         let is_stopped = scale.amount == Amount::Count(0);
-        apply(draft, &scale.service, &Setting::Stopped(is_stopped))?;
+        // A stop of the whole application lasts until `app start`.
+        if is_stopped || draft.compose.tree.get(STOPPED).is_none() {
+            apply(draft, &scale.service, &Setting::Stopped(is_stopped))?;
+        }
     }
     draft.save()
 }
@@ -203,6 +208,10 @@ fn scaled(service: &Service, amount: &Amount, runners: &[NodeName]) -> Result<Op
             preferred
         }
         Amount::Count(count) if service.kind == ServiceKind::Internal => {
+            ensure!(
+                *count <= MOST_REPLICAS,
+                "write a number from 0 to {MOST_REPLICAS} for {name}"
+            );
             return Ok(Some(Setting::Replicas(*count as u64)));
         }
         Amount::Count(1) => return Ok(None),

@@ -30,6 +30,8 @@ services:
 
 fn shop() -> Cluster {
     let cluster = Cluster::with(IMAGE);
+    let second = cluster.text("nodes/vps2.yaml");
+    cluster.write("nodes/vps2.yaml", &second.replace("[edge", "[swarm, edge"));
     cluster.write(COMPOSE, STACK);
     cluster
 }
@@ -60,6 +62,8 @@ fn a_stop_spares_databases_closes_the_site_and_is_undone_whole() {
         "indexer mailer migrate web worker"
     );
     assert!(is_closed(&cluster));
+    scale(&cluster, &["worker=1"]).unwrap();
+    assert!(cluster.stack().stopped.contains("worker"));
     assert_eq!(switch(&cluster, false, &["web"]), "indexer mailer worker");
     assert!(!is_closed(&cluster));
     assert_eq!(
@@ -78,6 +82,19 @@ fn services_that_inherit_from_a_changed_one_stay_as_they_are() {
     let stack = cluster.stack();
     let replicas = ["worker", "mailer", "indexer"].map(|it| stack.services[it].replicas.value);
     assert_eq!((replicas, stack.stopped.len()), ([3, 1, 1], 0));
+}
+
+#[test]
+fn a_forward_to_a_stopped_service_is_not_expected_to_answer() {
+    let cluster = shop();
+    let forward = "listen: 2222\non: { role: edge }\nto: { stack: shop, port: 9001 }\n";
+    cluster.write("forwards/git.yaml", forward);
+    for stops in [true, false] {
+        switch(&cluster, stops, &[]);
+        let model = cluster.model();
+        let closed = model.forwards.values().map(|it| it.further().is_closed());
+        assert_eq!(Vec::from_iter(closed), [stops]);
+    }
 }
 
 #[test]
@@ -129,6 +146,8 @@ fn what_cannot_be_scaled_is_refused() {
 #[test]
 fn maintenance_stores_no_token_and_leaves_nothing_behind() {
     let (cluster, site) = (shop(), "sites/shop.yaml");
+    let retired = "hosts: [old.example.org]\non: { stack: shop }\nclosed: true\n";
+    cluster.write("sites/old.yaml", retired);
     let (before, mut links) = (cluster.text(site), Vec::new());
     let mut plan = |token| {
         cluster.change(|draft| {
@@ -140,6 +159,7 @@ fn maintenance_stores_no_token_and_leaves_nothing_behind() {
     assert!(is_closed(&cluster) && !cluster.text(site).contains("sesame"));
     plan(None).unwrap();
     assert_eq!((cluster.text(site), links), (before, Vec::new()));
+    assert_eq!(cluster.text("sites/old.yaml"), retired);
 }
 
 #[test]

@@ -5,12 +5,12 @@ use jiff::tz::TimeZone;
 use jiff::{Span, SpanRelativeTo, Timestamp};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Moment {
+pub(super) enum TimeArgument {
     Ago(jiff::SignedDuration),
     At(Timestamp),
 }
 
-impl Moment {
+impl TimeArgument {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let days = SpanRelativeTo::days_are_24_hours();
         let ago = text.parse::<Span>().and_then(|span| span.to_duration(days));
@@ -48,10 +48,13 @@ mod tests {
             ("2027-01-04 12:00", "2027-01-04T12:00:00Z"),
             ("2027-01-04T12:00+01:00", "2027-01-04T11:00:00Z"),
         ] {
-            assert_eq!(Moment::parse(text).unwrap().at(now).to_string(), wanted);
+            assert_eq!(
+                TimeArgument::parse(text).unwrap().at(now).to_string(),
+                wanted
+            );
         }
         for text in ["", "7", "yesterday", "1 month"] {
-            assert!(Moment::parse(text).is_err(), "{text}");
+            assert!(TimeArgument::parse(text).is_err(), "{text}");
         }
     }
 }
