@@ -60,7 +60,7 @@ fn one_node_runs_a_stack_with_files_secrets_and_a_job() -> Result<()> {
     platform.fetch("vps1", "shop", "/kept", &["--data", ""])?;
     platform.until("the timer has run the job", || {
         let logs = cluster.says(&["run", "stacks", "logs", "shop", "nightly"]);
-        logs.is_ok_and(|logs| logs.out.contains("nightly | ticked"))
+        logs.is_ok_and(|logs| logs.out.contains("nightly@vps1 | ticked"))
     })?;
     cluster.replace("stacks/shop/compose.yaml", "* * * * *", "@yearly")?;
 
