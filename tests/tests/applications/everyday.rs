@@ -65,6 +65,7 @@ pub(super) fn use_database(platform: &Platform) -> Result<()> {
     let queries = succeeds(platform, &["db", "queries", "notes"])?
         .names(&["has waited", "WHERE text != ?", "Running during the last"])
         .hides("private");
+    println!("{}", queries.out);
     let (_, blocker) = queries
         .out
         .split_once("for session ")
