@@ -34,14 +34,14 @@ pub(crate) enum AppCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct AppAddArgs {
-    /// A Compose file, a Dockerfile, a folder with either, a Git URL[#BRANCH[:FOLDER]], an image, or `example:shop`.
+    /// An application's folder, a Compose file, a Dockerfile, a Git URL[#BRANCH[:FOLDER]], an image, or `example:shop`.
     source: String,
     #[command(flatten)]
     options: AppOptionArgs,
     /// The name of its stack, site and database (default: that of the folder, repository or image).
     #[arg(long)]
     name: Option<Label>,
-    /// The Compose file or Dockerfile within the folder or repository.
+    /// The Compose file or Dockerfile within the folder or repository. With `Procfile`, or a file such as `Gemfile`, a Dockerfile is written.
     #[arg(long, visible_alias = "dockerfile", value_name = "PATH")]
     file: Option<String>,
     /// The Dockerfile's build context there (default: the folder that has what it copies).
@@ -56,7 +56,7 @@ pub(crate) struct AppAddArgs {
     /// Set a variable; may be repeated.
     #[arg(short, long, value_name = "NAME=VALUE")]
     env: Vec<String>,
-    /// Set the variables of this file, and encrypt those that may be secret.
+    /// Set the variables of this env file, or of an export from Heroku, Dokku or Fly, and encrypt those that may be secret.
     #[arg(long, value_name = "FILE")]
     env_file: Option<PathBuf>,
     /// Set an encrypted variable, from your environment or a prompt; may be repeated.
@@ -68,6 +68,9 @@ pub(crate) struct AppAddArgs {
     /// Log in to the image's registry, with the password from REGISTRY_PASSWORD or a prompt.
     #[arg(long, value_name = "USER")]
     registry_user: Option<String>,
+    /// Keep background workers and cron jobs off until `windlass app start`, as a move needs.
+    #[arg(long)]
+    stop_workers: bool,
     /// Keep the volumes, folders, networks and database that another stack uses too.
     #[arg(long)]
     share_storage: bool,
@@ -177,6 +180,7 @@ fn addition(output: &Output, args: AppAddArgs) -> Result<AddOptions> {
         generated,
         env_file: args.env_file,
         guesses: !args.no_guess,
+        stops_workers: args.stop_workers,
         shares_storage: args.share_storage,
         no_commit: args.no_commit,
     })

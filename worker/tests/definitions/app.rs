@@ -31,6 +31,11 @@ fn an_application_s_files_complete_the_options() {
 }
 
 #[test]
+fn an_application_from_another_platform_needs_one_command() {
+    run("platform");
+}
+
+#[test]
 fn a_doubtful_guess_is_corrected_or_reported() {
     run("doubt");
 }

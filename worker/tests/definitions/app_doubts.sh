@@ -276,7 +276,7 @@ doubt_links_that_leave_a_clone() {
     mv shop/Dockerfile private.Dockerfile
     ln -s "$PWD/private.Dockerfile" shop/Dockerfile
     commit shop
-    refused 'nor a Dockerfile' add "file://$PWD/shop"
+    refused 'nothing tells how to start' add "file://$PWD/shop"
     echo 'services: { web: { build: ., ports: ["80:80"] } }' >shop/compose.yaml
     commit shop
     refused 'leads out of the repository' add "file://$PWD/shop"

@@ -66,7 +66,7 @@ guess_rails() {
     application ledger
     sed -i s/postgresql/trilogy/ shop/config/database.yml
     add shop
-    compose 'QUEUE_DATABASE_URL: "trilogy://shop-queue:${shop_db}@db/shop-queue"' 'bin/rails db:prepare'
+    compose 'QUEUE_DATABASE_URL: "trilogy://shop-queue:${shop_db}@db/shop-queue"' 'bin/rails db:migrate'
     has databases/shop-cable.yaml shop_db
     secret_length shop_secret_key_base 64
     again

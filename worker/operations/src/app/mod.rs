@@ -4,6 +4,7 @@
 //! application's `source`. `derive` then edits the definitions by the difference from the present
 //! description. `import` first makes a stack of a new application's own files.
 
+mod buildpack;
 mod commands;
 mod compose;
 mod derive;
@@ -12,6 +13,7 @@ mod image;
 mod import;
 mod names;
 mod options;
+mod platform;
 mod proposal;
 mod source;
 #[cfg(test)]

@@ -135,6 +135,8 @@ pub struct AddOptions {
     pub guesses: bool,
     /// Whether it may use the volumes, folders, networks and database of another stack.
     pub shares_storage: bool,
+    /// Whether background workers and cron jobs stay off until `app start`.
+    pub stops_workers: bool,
     pub no_commit: bool,
 }
 

@@ -7,8 +7,10 @@ use windlass_model::codes::definitions::STACK_VARIABLE;
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model;
 use windlass_report::report::findings;
+use windlass_report::report::message::Text;
 
 use super::{own_checkout, summary};
+use crate::app::compose::file::{dependencies, items};
 use crate::app::compose::secrets::StackSecrets;
 use crate::app::derive::{self, Difference, StackDraft};
 use crate::app::description::AppDescription;
@@ -61,12 +63,12 @@ pub(crate) fn plan<'a>(
         has_private_network: placement::private_network(&change, &model, "postgresql")?.is_some(),
     };
     loop {
-        let source = match &path {
+        let mut source = match &path {
             Some(path) => AppSource::at(path, remote.clone(), &options)?,
             None => AppSource::of_image(&options.source.location),
         };
         let name = options.name.as_ref().or(source.name.as_ref());
-        let name = name.context("give the application a --name")?.as_str();
+        let name = &name.context("give the application a --name")?.to_string();
         ensure!(
             change.below(&format!("stacks/{name}")).is_empty(),
             "stacks/{name} already exists: give another --name, or release a new version with `windlass app release {name}`"
@@ -75,7 +77,7 @@ pub(crate) fn plan<'a>(
         app.guesses = options.guesses;
         let mut proposal =
             AppProposal::new(&options, app, StackSecrets::of(name, change.snapshot()));
-        let project = proposal::make(&mut proposal, &source, &cluster)?;
+        let project = proposal::make(&mut proposal, &mut source, &cluster)?;
         if proposal.missing.is_empty() {
             let imported = import::run(session, files, &source, &proposal, project)?;
             return derive_all(files, imported, &source, proposal);
@@ -102,6 +104,9 @@ fn derive_all<'a>(
         existing: None,
     };
     derive::apply(&mut draft, files, &difference)?;
+    if proposal.options.stops_workers {
+        stop_workers(&mut draft, &proposal.app)?;
+    }
     if !proposal.options.shares_storage {
         sharing::separate(&mut draft)?;
     }
@@ -116,6 +121,34 @@ fn derive_all<'a>(
         copy,
         findings,
     })
+}
+
+/// Workers and cron jobs would repeat production's work while a move is rehearsed.
+fn stop_workers(draft: &mut StackDraft<'_>, app: &AppDescription) -> Result<()> {
+    let services = draft.compose.services();
+    let awaited = services.iter().flat_map(|(_, keys)| dependencies(keys));
+    let awaited = Vec::from_iter(awaited.map(|(name, _)| name));
+    let mut stopped = app.services.clone();
+    stopped.retain(|name| {
+        let is_published = draft
+            .compose
+            .service(name)
+            .is_ok_and(|keys| !items(&keys, "ports").is_empty());
+        !is_published && !awaited.contains(&name.as_str())
+    });
+    for name in &stopped {
+        draft.compose.set(name, "x-stopped", "true")?;
+    }
+    draft.notes.push(match stopped.is_empty() {
+        true => "There is no background worker or cron job to stop.".into(),
+        false => Text::fill(
+            "Stopped until you run `windlass app start {}`: ",
+            [&app.name],
+        )
+        .join(Text::list(stopped, 20))
+        .ended(),
+    });
+    draft.save()
 }
 
 fn commit(addition: Addition<'_>) -> Result<()> {

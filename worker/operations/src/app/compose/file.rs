@@ -423,6 +423,14 @@ pub(crate) fn literal(text: &str) -> String {
     text.replace('$', "$$")
 }
 
+/// The lines of a Dockerfile, indented as the value of `x-app.build.dockerfile_inline: |`.
+pub(crate) fn block(text: &str) -> String {
+    let indent = |line: &str| if line.is_empty() { "" } else { "      " };
+    text.lines()
+        .flat_map(|line| [indent(line), line, "\n"])
+        .collect()
+}
+
 /// An entry of `environment` or `args`, in a map or a list.
 pub(crate) struct EnvironmentEntry<'n> {
     pub(crate) name: &'n str,

@@ -12,7 +12,7 @@ pub(crate) struct ReleasedStack {
     pub(crate) folder: String,
     pub(crate) compose: ComposeFile,
     pub(crate) dotenv: EnvFile,
-    /// Whether the released commit has another Compose file than the stack took over.
+    /// Whether the released commit has another Compose file, or other declarations, than the stack took over.
     pub(crate) needs_sync: bool,
 }
 

@@ -4,11 +4,12 @@
 mod address;
 mod database;
 mod draft;
-mod migration;
+pub(super) mod migration;
 mod placement;
 mod ports;
 mod renaming;
 mod servers;
+pub(super) mod sibling;
 mod site;
 pub(super) mod stack_values;
 mod variables;

@@ -51,7 +51,7 @@ pub(super) fn run<'a>(
         AppRecipe::Dockerfile { context, file } => {
             generated::built(&mut import, source, context, file)?
         }
-        AppRecipe::Image(image) => generated::pulled(&mut import, image)?,
+        AppRecipe::Image(image) => generated::pulled(&mut import, source, image)?,
     };
     record_source(session.repo(), &import.copy, source, &mut compose)?;
     follow::record(session, &mut import, source, &mut compose)?;
@@ -110,6 +110,13 @@ fn record_source(
         compose.edit(|text| yaml_edit::set(text, &["x-source"], &value))?;
     }
     provenance::record_release(compose, copy)?;
+    let is_declared = source.written.is_some() || !source.declaration.files.is_empty();
+    if let AppRecipe::Dockerfile { context, .. } = &source.recipe
+        && is_declared
+        && copy.is_from_git
+    {
+        provenance::record_declarations(compose, &source.root, context)?;
+    }
     file.map_or(Ok(()), |file| {
         provenance::record_compose(compose, &source.root, &file)
     })

@@ -15,7 +15,6 @@ use crate::app::options::{AddOptions, GeneratedVariable};
 use crate::app::proposal::AppProposal;
 use crate::app::source::copy::FolderCopy;
 use crate::app::source::folder::is_credential;
-use crate::app::source::paths;
 use crate::app::words::is_match;
 
 /// The names for which `--secret` is meant to fetch the sources.
@@ -61,7 +60,13 @@ impl<'a> StackImport<'a> {
 
     /// The arguments of `--build-arg`, and the variables that the Dockerfile declares. `written` is the Compose file.
     pub(super) fn build_arguments(&mut self, written: &str) -> Result<BTreeMap<String, String>> {
-        let given = self.options.source.build_arguments.iter();
+        let given = self
+            .options
+            .source
+            .build_arguments
+            .iter()
+            .map(|(name, value)| (name, value));
+        let given = self.proposal.declared_arguments.iter().chain(given);
         let mut all =
             BTreeMap::from_iter(given.map(|(name, value)| (name.clone(), literal(value))));
         let Some(declared) = &self.proposal.arguments else {
@@ -149,7 +154,7 @@ impl<'a> StackImport<'a> {
             return Ok(());
         };
         self.copy.exclude(path);
-        let (mut file, mut values) = (paths::read_env(path)?, BTreeMap::new());
+        let (mut file, mut values) = (self.proposal.env_file()?, BTreeMap::new());
         for entry in &mut file.entries {
             let Some((name, value)) = entry.assignment.take() else {
                 continue;

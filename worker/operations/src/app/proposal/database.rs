@@ -48,8 +48,9 @@ pub(super) fn propose(
     let addresses = Text::list(addresses.map(|(name, _)| name), 2).plain();
     let mut backends = project.backends.iter();
     let container = backends.find(|(_, image)| is_match(DATABASES, image));
+    let source = proposal.database_source.unwrap_or("--database");
     if proposal.app.database_kind().is_some() {
-        describe(project, application, &former, "--database", proposal);
+        describe(project, application, &former, source, proposal);
     } else if let Some((server, _)) = container {
         let is_named = |value: &String| {
             value
@@ -79,15 +80,9 @@ pub(super) fn propose(
         );
         return Ok(ProposedDatabase::External);
     } else {
-        let is_open = proposal.app.guesses
-            && application.is_built
-            && proposal.options.settings.database.is_none()
-            && !received.contains_key("DATABASE_URL")
-            && !hosts.has("db");
-        let Some((kind, file)) = is_open
-            .then(|| guess(project, application, cluster, proposal))
-            .flatten()
-        else {
+        let is_open = !received.contains_key("DATABASE_URL") && !hosts.has("db");
+        let guessed = is_open.then(|| guess(project, application, cluster, proposal));
+        let Some((kind, file)) = guessed.flatten() else {
             return Ok(ProposedDatabase::None);
         };
         proposal.app.require_database(kind)?;
@@ -104,6 +99,14 @@ fn known(project: &AppProject, application: &ProjectService) -> BTreeMap<String,
     all
 }
 
+pub(super) fn kind_for(is_mariadb: bool, cluster: &ClusterTraits) -> AppDatabase {
+    match is_mariadb {
+        true => AppDatabase::MariaDb,
+        false if cluster.has_private_network => AppDatabase::PostgresCluster,
+        false => AppDatabase::Postgres,
+    }
+}
+
 /// The database that the code can be told of, and the file that asks for it.
 fn guess<'a>(
     project: &AppProject,
@@ -111,6 +114,10 @@ fn guess<'a>(
     cluster: &ClusterTraits,
     proposal: &mut AppProposal,
 ) -> Option<(AppDatabase, &'a str)> {
+    let is_given = proposal.options.settings.database.is_some();
+    if is_given || !proposal.app.guesses || !application.is_built {
+        return None;
+    }
     let code = &application.code;
     let fact = code
         .first(Topic::Database)
@@ -122,11 +129,9 @@ fn guess<'a>(
     };
     // With a choice of engines, a further variable would have to make it.
     let has_choice = code.first(Topic::Sqlite).is_some();
-    let (kind, option) = match is_match(MARIADB, &fact.value) {
-        true => (AppDatabase::MariaDb, "mariadb"),
-        false if cluster.has_private_network => (AppDatabase::PostgresCluster, "postgres"),
-        false => (AppDatabase::Postgres, "postgres"),
-    };
+    let is_mariadb = is_match(MARIADB, &fact.value);
+    let kind = kind_for(is_mariadb, cluster);
+    let option = if is_mariadb { "mariadb" } else { "postgres" };
     let is_possible = cluster.has_private_network || kind != AppDatabase::MariaDb;
     if is_possible && (takes(&["URL", "URI"]) || takes(&["HOST"]) && !has_choice) {
         return Some((kind, &fact.file));

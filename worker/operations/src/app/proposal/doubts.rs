@@ -23,6 +23,11 @@ pub(super) enum VariableDoubt {
     /// The code has no default for it.
     RequiredSecret,
     Required,
+    /// app.json requires it.
+    DeclaredSecret,
+    Declared,
+    /// It named a server of the old platform, for which the stack has none.
+    OldServer,
 }
 
 impl VariableDoubt {
@@ -41,6 +46,8 @@ impl VariableDoubt {
             Self::Development(_) => "A value for development is set in ",
             Self::EmptySecret => "The application gets an empty value for ",
             Self::RequiredSecret | Self::Required => "The code has no default for ",
+            Self::DeclaredSecret | Self::Declared => "app.json requires a value for ",
+            Self::OldServer => "No server replaces the old platform's in ",
         }
     }
 
@@ -51,11 +58,18 @@ impl VariableDoubt {
             Self::Published if values::role(name, "") == VariableRole::Password => {
                 format!("--generate {name}")
             }
-            Self::Published | Self::PublishedInUrl | Self::EmptySecret | Self::RequiredSecret => {
+            Self::Published
+            | Self::PublishedInUrl
+            | Self::EmptySecret
+            | Self::RequiredSecret
+            | Self::DeclaredSecret
+            | Self::OldServer => {
                 format!("--secret {name}")
             }
             Self::PlainHttp(value) | Self::Development(value) => format!("{name}={value}"),
-            Self::Unreachable | Self::OtherSite | Self::Required => format!("{name}=VALUE"),
+            Self::Unreachable | Self::OtherSite | Self::Required | Self::Declared => {
+                format!("{name}=VALUE")
+            }
         }
     }
 }

@@ -22,7 +22,6 @@ struct Framework {
     marker: String,
     #[serde(default)]
     like: Vec<String>,
-    dockerfile: String,
     #[serde(default)]
     settings: String,
     /// Variables that the framework itself reads.
@@ -118,16 +117,12 @@ pub(crate) fn is_project(dir: &Path) -> bool {
     detect(&frameworks(), &listed(dir).unwrap_or_default()).is_some()
 }
 
-pub(crate) fn dockerfile_advice(dir: &Path) -> String {
-    match detect(&frameworks(), &listed(dir).unwrap_or_default()) {
-        Some((framework, ..)) => format!("Add a Dockerfile: {}", framework.dockerfile),
-        None => "Add one, or name it with --file".to_owned(),
-    }
-}
-
 /// A file's text without its comment lines.
 pub(super) fn code(path: &Path) -> String {
-    let text = read_text(path).unwrap_or_default();
+    without_comments(&read_text(path).unwrap_or_default())
+}
+
+pub(super) fn without_comments(text: &str) -> String {
     let is_comment = |line: &str| line.starts_with('#') || line.starts_with("//");
     text.split_inclusive('\n')
         .filter(|line| !is_comment(line.trim_start()))

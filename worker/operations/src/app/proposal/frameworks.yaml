@@ -3,19 +3,19 @@
 #   rules      [TOPIC, PATH, TEXT, VALUE]. PATH and TEXT are regular expressions, and comment lines do not count.
 #              ` && ` joins several TEXTs, and one after `!` must be absent. `$1` in VALUE is from the last
 #              TEXT that must be present, or from PATH if TEXT is empty.
-# frameworks.rs explains the topics.
+# frameworks.rs explains the topics. The table is frozen: what it lacks, an application declares in its Procfile, fly.toml or
+# app.json. No rule may switch a feature on, load data or be able to delete it.
 
 - name: Django
   marker: manage.py
   like: [any]
-  dockerfile: Django has no generator of its own; Docker Desktop's `docker init` writes one
   settings: '(.*/)?settings(\w*|/\w+)\.py'
   rules:
     - [port, manage.py, '', '8000']
     - [health, '(config|core|project)/urls\.py', 'path\(\s*["'']((healthz?|up)/?)["'']', /$1]
     - [health, '\w+/urls\.py', '^urlpatterns = \[[^\]]*?^    path\(["'']admin/["''], admin\.site', /admin/login/]
     - [database, &django_settings '(.*/)?settings(\w*|/(base|common|prod\w*))\.py', 'backends\.(postgres|mysql)', $1]
-    - [read, *django_settings, 'dj_database_url|env\.db\w*\(', DATABASE_URL]
+    - [read, *django_settings, 'dj_database_url|heroku\.settings|env\.db\w*\(', DATABASE_URL]
     - [scheme, manage.py, '', mysql]
     - [scheme, manage.py, '', postgresql]
     - [migration, manage.py, '', 'python {root}manage.py migrate --noinput']
@@ -34,20 +34,20 @@
 
 - name: Rails
   marker: config/(application\.rb|database\.yml)
-  dockerfile: Rails 7.1 and later write one with `rails new`; for an older application, see the gem dockerfile-rails
   settings: 'config/(\w+|environments/production|initializers/\w+)\.(rb|yml)'
   reads: [DATABASE_URL, SECRET_KEY_BASE]
   rules:
     - [port, config/application.rb, '', '3000']
     - [health, config/routes.rb, '^  get ["'']/?([\w/]+)["''].*rails/health#show', /$1]
+    - [database, Gemfile, '^\s*gem ["'']pg["''] && !mysql2|trilogy|^gem ["'']sqlite3', postg]
     - [database, config/database.yml, '^production:(\n.*)*?\n\s+adapter: (postg|mysql2|trilogy|sqlite)', $2]
     - [database, config/database.yml, 'adapter: (postg|mysql2|trilogy|sqlite)', $1]
     - [scheme, config/database.yml, 'adapter: (mysql2|trilogy|postgis)', $1]
     - [further_database, config/database.yml, '^  (cache|queue|cable|errors):', $1]
-    - [migration, bin/rails, '', '{root}bin/rails db:prepare']
+    - [migration, bin/rails, '', '{root}bin/rails db:migrate']
     - [sqlite, config/database.yml, '^production:(\n.*)*?\n\s+database: (\w+|/[\w/]+)/.*sqlite', $2]
     - [uploads, config/environments/production.rb, 'active_storage\.service = .*local', storage]
-    - [variable, config/puma.rb, SOLID_QUEUE_IN_PUMA, SOLID_QUEUE_IN_PUMA=true]
+    - [variable, config/application.rb, '', RAILS_ENV=production]
     - [variable, config/environments/production.rb, '(RAILS_SERVE_STATIC_FILES|RAILS_LOG_TO_STDOUT)', '${1}=true']
     - [first_page, config/routes.rb, '^\s*root\b', '']
     - [redis, Gemfile, '^gem ["''](sidekiq|resque)["'']', $1]
@@ -55,7 +55,6 @@
 
 - name: Laravel
   marker: artisan
-  dockerfile: Laravel Sail is only for development; the package fly-apps/dockerfile-laravel writes one for production
   settings: 'config/app\.php'
   reads: [APP_KEY, APP_URL, DB_CONNECTION, DB_HOST, DB_PORT, DB_DATABASE, DB_USERNAME, DB_PASSWORD]
   rules:
@@ -66,11 +65,10 @@
     - [sqlite_variable, artisan, '', 'DB_DATABASE={folder}/database.sqlite']
     - [uploads, artisan, '', storage/app]
     - [variable, artisan, '', 'APP_ENV=production APP_DEBUG=false LOG_CHANNEL=stderr ASSET_URL={url}']
-    - [warning, bootstrap/app.php, '!trustProxies|Http\\Kernel', 'does not call trustProxies, so its links and forms use http://']
+    - [warning, bootstrap/app.php, '!trustProxies|Http\\Kernel', 'does not call trustProxies, so it takes the edge for each visitor, and its links may use http://']
 
 - name: Symfony
   marker: 'config/bundles\.php'
-  dockerfile: the project dunglas/symfony-docker has one
   reads: [APP_SECRET]
   rules:
     - [read, config/packages/doctrine.yaml, DATABASE_URL, DATABASE_URL]
@@ -81,7 +79,6 @@
 
 - name: Spring
   marker: 'src/main/resources/application\.(properties|ya?ml)'
-  dockerfile: Docker Desktop's `docker init` writes one
   reads: [SPRING_DATASOURCE_URL, SPRING_DATASOURCE_USERNAME, SPRING_DATASOURCE_PASSWORD]
   rules:
     - [port, &spring_settings 'src/main/resources/application\.(properties|ya?ml)', '^(server\.port ?= ?|server:\s+port: )(\$\{\w+:)?(\d+)', $3]
@@ -97,7 +94,6 @@
 
 - name: Phoenix
   marker: mix.exs
-  dockerfile: '`mix phx.gen.release --docker` writes one'
   settings: 'config/(runtime|releases)\.exs'
   reads: [SECRET_KEY_BASE]
   rules:
@@ -111,7 +107,6 @@
 - name: Next.js
   marker: 'next\.config\.\w+'
   like: [Node, any]
-  dockerfile: 'copy it from the example with-docker of Next.js, and set `output: "standalone"` in next.config'
   rules:
     - [health, '(src/)?(app|pages)/(api/(health\w*|heartbeat))(/route|/index)?\.[jt]s', '', /$3]
     - [variable, 'next\.config\.\w+', standalone, HOSTNAME=0.0.0.0]
@@ -121,11 +116,11 @@
 - name: Node
   marker: package.json
   like: [any]
-  dockerfile: Node has no generator of its own; the package @flydotio/dockerfile and Docker Desktop's `docker init` write one
   settings: &node_settings '((src|server|lib|config|start|db)/){0,2}(app|config|database|db|env|index|knexfile|main|server|\w+\.config)\.[cm]?[jt]s|prisma/schema\.prisma'
   rules:
     - [port, &node_main '((src|server)/)?(app|index|main|server)\.[cm]?[jt]s', '(listen\(|PORT\)? *(\|\||\?\?) *)["'']?(\d{2,5})', $3]
     - [port, package.json, '', '3000']
+    - [variable, package.json, '', NODE_ENV=production]
     - [health, *node_main, '(app\.get\(|url ===? )["''](/(api/)?health\w*)["'']', $2]
     - [database, prisma/schema.prisma, 'provider\s*= "(postgres|mysql|sqlite)', $1]
     - [database, package.json, '"(pg|postgres|mysql)2?":', $1]
@@ -144,7 +139,6 @@
 
 - name: any
   marker: 'requirements\.txt|pyproject\.toml|go\.mod|Gemfile|composer\.json|Cargo\.toml'
-  dockerfile: Docker Desktop's `docker init` writes one
   settings: &any_settings '(\w+/){0,3}(app|config|database|db|main|server|settings)\.(go|py|rb)'
   rules:
     - [database, &python_packages 'requirements(/\w+)?\.txt|pyproject\.toml|Pipfile', '(?i)(psycopg|asyncpg|mysql)', $1]

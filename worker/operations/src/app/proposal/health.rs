@@ -5,14 +5,16 @@ use super::mounts::CODE;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
 use crate::app::description::HealthPath;
+use crate::app::platform::Declared;
 use crate::app::words::{find_all, is_match};
 
 /// Templates and sources of pages, which an API lacks.
-const PAGES: &str = r"\.(astro|cshtml|ejs|erb|h?eex|haml|hbs|\w*html|j2|jsx|njk|pug|slim|svelte|templ|tmpl|tsx|twig|vue|blade\.php)$|(^|/)index\.php$";
+const PAGES: &str = r"\.(astro|cshtml|ejs|erb|h?eex|haml|hbs|\w*html|j2|jsx|njk|pug|slim|svelte|templ|tmpl|tsx|twig|vue|blade\.php)$|(^|/)(index\.php|app/page\.js|pages/index\.js)$";
 const DEFAULT: &str = "default; set with --health PATH";
 const LOCAL_URL: &str = r#"(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\])(?::(\d+)|:\$[^/\s]+)?(/[\w./-]*)(?:[\s"'|;?]|$)"#;
 
 pub(super) fn propose(
+    declared: Option<&Declared<String>>,
     project: &AppProject,
     application: &ProjectService,
     proposal: &mut AppProposal,
@@ -53,7 +55,8 @@ pub(super) fn propose(
         .code
         .first(Topic::Health)
         .map(|fact| (fact.value.clone(), fact.file.as_str()));
-    let found = own.or(usual).filter(|_| is_reached);
+    let declared = declared.map(|it| (it.value.clone(), it.file));
+    let found = declared.or(own).or(usual).filter(|_| is_reached);
     let has_pages = application.files.iter().any(|file| is_match(PAGES, file))
         || application.code.first(Topic::FirstPage).is_some();
     let has_code = application.files.iter().any(|file| is_match(CODE, file));

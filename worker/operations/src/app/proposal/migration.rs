@@ -2,15 +2,23 @@
 
 use std::path::Path;
 
-use super::frameworks::{CodeFact, Topic};
+use serde_json::Value;
+
+use super::frameworks::{CodeFact, Topic, code};
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal, settings};
 use crate::app::compose::file::{dependencies, flow};
+use crate::app::compose::secrets::shown;
 use crate::app::names::relative;
-use crate::app::words::{find, has_word, is_match};
+use crate::app::platform::Declared;
+use crate::app::source::folder::read_text;
+use crate::app::words::{find, find_all, has_word, is_match};
 use crate::shell_word::quoted;
 
 const MIGRATES: &str = r"migrate\b|migration:run|db:prepare|db push|(alembic\b.*|db) upgrade";
+const HARMFUL: &str = r"(?i)([\w:./-]*(?:\b(?:seeds?|drop|reset|fresh|refresh|truncate|rollback|undo|loaddata|fixtures)\b|db:setup|schema:load|migrate dev|db push|accept-data-loss)[\w:.-]*)";
+/// The same in a script's file, where a word such as `rollback` alone means little.
+const HARMFUL_CODE: &str = r"(?i)(drop (?:table|database|schema)|force: *true|truncate |loaddata|--seed|migrate:fresh|db:(?:reset|schema:load|seed|setup))";
 const OWN: &str = "the application's own";
 /// The group is the folder, or the only file.
 const MIGRATION_FILE: &str =
@@ -24,25 +32,30 @@ pub(super) fn propose(
     proposal: &mut AppProposal,
 ) {
     if let Some(line) = proposal.options.settings.migrate.clone() {
-        let shown = if line.contains('=') {
+        let value = if line.contains('=') {
             "as given"
         } else {
             &line
         };
-        return proposal.row("migration", shown, "--migrate");
+        return proposal.row("migration", value, "--migrate");
     }
     if is_run_by_project(project, application, proposal) {
+        let start = application.command(project) + "\n" + &application.entrypoint(project);
+        warn_of_harm(&start, &project.shown, application, proposal);
         return proposal.row("migration", OWN, &project.shown);
     }
     let (code, target) = (&application.code, proposal.target.clone());
     let is_needed = is_empty && application.is_built && proposal.app.guesses;
     let known = code
-        .first(Topic::Migration)
-        .or_else(|| code.first(Topic::SourceMigration));
-    let known = known.filter(|_| is_needed);
+        .all(Topic::Migration)
+        .chain(code.all(Topic::SourceMigration));
+    let (harmless, harmful): (Vec<_>, Vec<_>) = known
+        .filter(|_| is_needed)
+        .partition(|fact| harm_in(&fact.value, application).is_none());
+    let known = harmless.first().copied();
     if let Some(fact) = known.filter(|fact| can_run(project, application, fact)) {
         let line = command(project, application, fact);
-        proposal.row("migration", &line, &fact.file);
+        proposal.row("migration", described(&line, application), &fact.file);
         proposal.app.migration = Some(line);
         return;
     }
@@ -56,6 +69,9 @@ pub(super) fn propose(
             words,
             [target, quoted(&command(project, application, fact))],
         );
+    } else if let Some(fact) = harmful.first() {
+        let words = "The new database has no tables. {} was not chosen, because it can load or delete data. Run `windlass app set {} --migrate COMMAND` with one that only migrates.";
+        proposal.warn(words, [described(&fact.value, application), target]);
     } else if is_needed
         && !project.compose.text.contains("docker-entrypoint-initdb.d")
         && let Some(folder) = migration_files(application)
@@ -63,6 +79,91 @@ pub(super) fn propose(
         let words = "The new database has no tables, and nothing was found that runs {}. Unless the application does so at its start, run `windlass app set {} --migrate COMMAND`.";
         proposal.warn(words, [folder, target]);
     }
+}
+
+pub(super) fn take_declared(
+    release: &Declared<String>,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
+) {
+    proposal.row(
+        "migration",
+        described(&release.value, application),
+        release.file,
+    );
+    warn_of_harm(&release.value, release.file, application, proposal);
+    // Dokku keeps what its `predeploy` writes as part of the image.
+    let step = find(
+        "(collectstatic|assets:precompile|run build)",
+        &release.value,
+    );
+    if let Some(step) = step.filter(|it| !application.recipe.contains(it)) {
+        let words = "{} runs {} before a release, but no other container gets those files. Run it in the Dockerfile.";
+        proposal.warn(words, [release.file, &step]);
+    }
+    proposal.app.migration = Some(release.value.clone());
+}
+
+fn warn_of_harm(line: &str, file: &str, application: &ProjectService, proposal: &mut AppProposal) {
+    if let Some(step) = harm_in(line, application) {
+        let words = "{} runs {}, which can load sample data into the new database, or delete data. Check it before you push.";
+        proposal.warn(words, [file, &step]);
+    }
+}
+
+/// The step of the line that does more than migrate.
+fn harm_in(line: &str, application: &ProjectService) -> Option<String> {
+    let all = [vec![line.to_owned()], scripts_run_by(line, application)]
+        .concat()
+        .join("\n");
+    let seeds = application
+        .dir
+        .join(&application.code.root)
+        .join("db/seeds.rb");
+    let loads_seeds = all.contains("db:prepare") && !code(&seeds).trim().is_empty();
+    find(HARMFUL, &all)
+        .or_else(|| {
+            find(
+                HARMFUL_CODE,
+                &application.with_scripts(all.replace('\n', " ")),
+            )
+        })
+        .or_else(|| loads_seeds.then(|| "db:prepare with db/seeds.rb".to_owned()))
+}
+
+/// The line for the table, with what its scripts really run.
+pub(super) fn described(line: &str, application: &ProjectService) -> String {
+    let scripts = scripts_run_by(line, application).join("; ");
+    match scripts.is_empty() {
+        true => shown("", line),
+        false => format!("{} ({})", shown("", line), shown("", &scripts)),
+    }
+}
+
+/// The scripts of package.json that the line starts, also through hooks and other scripts.
+fn scripts_run_by(line: &str, application: &ProjectService) -> Vec<String> {
+    let package = read_text(
+        &application
+            .dir
+            .join(&application.code.root)
+            .join("package.json"),
+    );
+    let package: Value = serde_json::from_str(&package.unwrap_or_default()).unwrap_or_default();
+    let (mut all, mut open) = (Vec::new(), vec![line.to_owned()]);
+    while let Some(line) = open.pop() {
+        for name in find_all(r"\b(?:npm|pnpm|yarn) (?:run )?([\w:.-]+)", &line, "$1") {
+            for hook in ["pre", "", "post"] {
+                let script = package["scripts"][format!("{hook}{name}")]
+                    .as_str()
+                    .map(str::to_owned);
+                if let Some(script) = script.filter(|it| !all.contains(it)) {
+                    open.push(script.clone());
+                    all.push(script);
+                }
+            }
+        }
+    }
+    all
 }
 
 fn can_run(project: &AppProject, application: &ProjectService, fact: &CodeFact) -> bool {

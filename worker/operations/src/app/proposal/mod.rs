@@ -2,11 +2,14 @@
 
 mod addresses;
 mod database;
+mod declared;
 mod doubts;
+mod exported;
 pub(crate) mod frameworks;
 mod further_sites;
 mod given_secrets;
 mod health;
+mod left_behind;
 mod migration;
 pub(crate) mod missing;
 mod mounts;
@@ -37,7 +40,7 @@ pub(super) use proposed::{AppProposal, ClusterTraits};
 /// Completes a new application. Returns its Compose file and env files, with the proposed edits.
 pub(super) fn make(
     proposal: &mut AppProposal,
-    source: &AppSource,
+    source: &mut AppSource,
     cluster: &ClusterTraits,
 ) -> Result<AppProject> {
     let scheme = if cluster.has_tls { "https" } else { "http" };
@@ -50,28 +53,48 @@ pub(super) fn make(
             .missing
             .push(MissingAnswer::File(source.candidates.clone()));
     }
+    let servers = declared::add_servers(source, cluster, proposal)?;
+    declared::add_arguments(source, proposal)?;
     let mut project = AppProject::open(source, proposal)?;
     proposal.file.clone_from(&project.shown);
     if project.compose.services().is_empty() {
         return Ok(project);
     }
     let application = services::choose(source, &mut project, proposal)?;
+    declared::apply(source, &mut project, &application, proposal);
     given_secrets::trace(&project, &application.name, proposal);
     variables::complete(&mut project, &application, proposal)?;
     settings::pass_dotenv(&mut project, &application, proposal)?;
     let former = project.environment(&application.keys);
     database::connect_redis(&former, proposal);
     let server = database::propose(&project, &application, cluster, proposal)?;
+    declared::name_servers(&servers, proposal);
     let has_sqlite = storage::propose(&project, &application, server, proposal);
     let is_empty = has_sqlite || server == ProposedDatabase::Empty;
-    migration::propose(&project, &application, is_empty, proposal);
+    match source
+        .declaration
+        .release
+        .as_ref()
+        .filter(|_| proposal.app.migration.is_none())
+    {
+        Some(release) => migration::take_declared(release, &application, proposal),
+        None => migration::propose(&project, &application, is_empty, proposal),
+    }
     if proposal.app.guesses {
         services::await_backends(&mut project, proposal)?;
         settings::propose(&project, &application, proposal);
+        left_behind::warn_of_idle_queue(&project, &application, proposal);
+        left_behind::warn_of_development_image(&application, proposal);
     }
+    left_behind::report(source, &project, &application, proposal);
     let of_variables = doubts::warnings(&proposal.doubts, |name| proposal.target_for(name));
     proposal.warnings.extend(of_variables);
-    health::propose(&project, &application, proposal);
+    health::propose(
+        source.declaration.health.as_ref(),
+        &project,
+        &application,
+        proposal,
+    );
     for fact in application.code.all(Topic::Warning) {
         proposal.warn(&format!("{{}} {}.", fact.value), [&fact.file]);
     }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 
-use super::frameworks::code;
+use super::frameworks::without_comments;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal};
 use crate::app::compose::mounts::WrittenMount;
@@ -117,7 +117,7 @@ pub(super) fn is_writable(project: &AppProject, service: &ProjectService, folder
         "" => !is_match("nonroot|unprivileged", &service.base),
         name => ["root", "0"].contains(&name),
     };
-    let recipe = code(&service.recipe).replace("\\\n", " ");
+    let recipe = without_comments(&service.recipe).replace("\\\n", " ");
     let name = regex::escape(file_name(folder));
     let is_there = service.files_in(folder).next().is_some()
         || is_match(&format!(r"(mkdir|chown|install -d).*\b{name}\b"), &recipe);

@@ -10,8 +10,9 @@ use windlass_model::yaml::Written;
 use super::AppProposal;
 use super::missing::MissingAnswer;
 use crate::app::compose::env_file::EnvFile;
-use crate::app::compose::file::{ComposeFile, EnvironmentEntry, items, leaves, literal};
+use crate::app::compose::file::{ComposeFile, EnvironmentEntry, items, leaves, literal, map};
 use crate::app::names::{file_name, folder_of};
+use crate::app::platform::PROCFILE;
 use crate::app::source::folder::is_tracked;
 use crate::app::source::given::{AppRecipe, AppSource};
 use crate::app::source::paths;
@@ -34,7 +35,9 @@ pub(crate) struct AppProject {
     pub(super) is_tracked: bool,
     /// The services that are databases, caches or queues, with their images.
     pub(super) backends: BTreeMap<String, String>,
-    /// The variables of the options.
+    /// Whether the application learns its port from `PORT`, as under a buildpack.
+    pub(super) sets_port: bool,
+    /// The variables of the options and of the declarations.
     pub(super) given: BTreeMap<String, String>,
 }
 
@@ -67,20 +70,6 @@ pub(super) fn sample_of(path: &Path) -> Option<PathBuf> {
 
 impl AppProject {
     pub(super) fn open(source: &AppSource, proposal: &mut AppProposal) -> Result<Self> {
-        let single = |origin: String| {
-            let name = scalar(
-                proposal
-                    .options
-                    .settings
-                    .service
-                    .as_deref()
-                    .unwrap_or("web"),
-            );
-            ComposeFile::parse(
-                "the options",
-                format!("services: {{ {name}: {{ {origin} }} }}\n"),
-            )
-        };
         let (compose, dir, shown) = match &source.recipe {
             AppRecipe::Compose(file) => {
                 source.refuse_outside(file)?;
@@ -88,18 +77,25 @@ impl AppProject {
             }
             AppRecipe::Dockerfile { context, file } => {
                 source.refuse_outside(context)?;
-                let build = format!(
-                    "build: {{ context: ., dockerfile: {} }}",
-                    scalar(&literal(file))
-                );
+                let (key, value, shown) = match &source.written {
+                    Some(written) => (
+                        "dockerfile_inline",
+                        &written.text,
+                        "the written Dockerfile".to_owned(),
+                    ),
+                    None => ("dockerfile", file, source.shown(&context.join(file))),
+                };
+                let target = source.declaration.target.iter().map(|it| ("target", it));
+                let keys = [(key, value)].into_iter().chain(target);
+                let build = map(keys.map(|(key, value)| (key, scalar(&literal(value)))));
                 (
-                    single(build)?,
+                    single("build", build, source, proposal)?,
                     context.as_path(),
-                    source.shown(&context.join(file)),
+                    shown,
                 )
             }
             AppRecipe::Image(image) => (
-                single(format!("image: {}", scalar(image)))?,
+                single("image", scalar(image), source, proposal)?,
                 Path::new(""),
                 image.clone(),
             ),
@@ -108,6 +104,12 @@ impl AppProject {
             is_compose: matches!(source.recipe, AppRecipe::Compose(_)),
             is_tracked: matches!(&source.recipe, AppRecipe::Compose(file) if is_tracked(file)),
             backends: BTreeMap::new(),
+            sets_port: source.written.is_some()
+                || source
+                    .declaration
+                    .web
+                    .as_ref()
+                    .is_some_and(|it| it.file == PROCFILE),
             given: given(proposal)?,
             env_files: BTreeMap::from([(".env".into(), ProjectEnv::default())]),
             dir: dir.to_owned(),
@@ -263,6 +265,29 @@ impl AppProject {
     }
 }
 
+/// A file with one service, which has this `build` or `image`.
+fn single(
+    key: &str,
+    value: String,
+    source: &AppSource,
+    proposal: &AppProposal,
+) -> Result<ComposeFile> {
+    let name = proposal
+        .options
+        .settings
+        .service
+        .as_deref()
+        .unwrap_or("web");
+    let command = source
+        .web_command()
+        .map(|line| ("command", scalar(&literal(&line))));
+    let service = map([(key, value)].into_iter().chain(command));
+    ComposeFile::parse(
+        "the options",
+        format!("services: {{ {}: {service} }}\n", scalar(name)),
+    )
+}
+
 /// The Compose file's variables without a value, each with its default.
 pub(super) fn unset(
     project: &AppProject,
@@ -336,14 +361,9 @@ fn for_production(profiles: &str) -> String {
     .join(",")
 }
 
-fn given(proposal: &AppProposal) -> Result<BTreeMap<String, String>> {
+pub(super) fn given(proposal: &AppProposal) -> Result<BTreeMap<String, String>> {
     let (options, app) = (&proposal.options, &proposal.app);
-    let file = options
-        .env_file
-        .as_deref()
-        .map(paths::read_env)
-        .transpose()?;
-    let mut given = file.unwrap_or_default().values();
+    let mut given = proposal.env_file()?.values();
     let secrets = options
         .variables
         .secrets

@@ -25,8 +25,8 @@ pub(super) struct ProjectService {
     /// A text that is equal for the services that run the same image.
     pub(super) identity: String,
     pub(super) is_built: bool,
-    /// The Dockerfile, and its name for messages.
-    pub(super) recipe: PathBuf,
+    /// The Dockerfile's text, and its name for messages.
+    pub(super) recipe: String,
     pub(super) dockerfile: String,
     pub(super) stage: BuildStage,
     /// Its sources, and their files. For a pulled image, they are those beside the Compose file.
@@ -55,7 +55,7 @@ impl ProjectService {
             identity: image.clone(),
             base: image,
             is_built: false,
-            recipe: PathBuf::new(),
+            recipe: String::new(),
             dockerfile: project.shown.clone(),
             stage: BuildStage::default(),
             dir: source.home.clone(),
@@ -85,8 +85,10 @@ impl ProjectService {
             if let Some(text) = text {
                 view.stage = dockerfile::read(&text, target.as_deref());
                 view.base.clone_from(&view.stage.base);
-                view.dockerfile = source.shown(&file);
-                view.recipe = file;
+                if build.get("dockerfile_inline").is_none() {
+                    view.dockerfile = source.shown(&file);
+                }
+                view.recipe = text;
                 view.is_built = true;
                 view.dir = dir;
             }

@@ -2,14 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anyhow::Result;
 use windlass_model::finding::Finding;
 use windlass_report::report::message::Text;
 
 use super::doubts::VariableDoubt;
 use super::missing::MissingAnswer;
+use crate::app::compose::env_file::EnvFile;
+use crate::app::compose::file::literal;
 use crate::app::compose::secrets::StackSecrets;
 use crate::app::description::AppDescription;
 use crate::app::options::AddOptions;
+use crate::app::source::paths;
 
 /// What a proposal must know about the cluster.
 pub(crate) struct ClusterTraits {
@@ -31,6 +35,12 @@ pub(crate) struct AppProposal {
     pub(crate) volume_rows: BTreeMap<String, [String; 2]>,
     /// The Dockerfile's `ARG`s. `None` if the image is pulled.
     pub(crate) arguments: Option<BTreeSet<String>>,
+    /// The build arguments of fly.toml.
+    pub(crate) declared_arguments: BTreeMap<String, String>,
+    /// The variables of `--env-file`, if a platform has exported it.
+    pub(super) exported: Option<BTreeMap<String, String>>,
+    /// The file that declares the database, unless an option gives it.
+    pub(super) database_source: Option<&'static str>,
     /// The Compose file, Dockerfile or image.
     pub(crate) file: String,
     /// The table that the owner reads: subject, value and source.
@@ -55,6 +65,21 @@ impl AppProposal {
             secrets,
             ..Self::default()
         }
+    }
+
+    /// The file of `--env-file`. It is empty without the option.
+    pub(crate) fn env_file(&self) -> Result<EnvFile> {
+        let mut file = EnvFile::default();
+        match (&self.exported, &self.options.env_file) {
+            (Some(values), _) => {
+                for (name, value) in values.iter().rev() {
+                    file.set(name, &literal(value));
+                }
+            }
+            (None, Some(path)) => file = paths::read_env(path)?,
+            (None, None) => {}
+        }
+        Ok(file)
     }
 
     /// The main host, or an example while that is missing.

@@ -12,13 +12,15 @@ use super::{AppProject, AppProposal, further_sites, mounts, site_port};
 use crate::app::compose::file::{dependencies, flow, items};
 use crate::app::compose::ports;
 use crate::app::image::{is_backend, is_background, is_companion, is_proxy};
-use crate::app::source::folder::{listed, read_text};
+use crate::app::source::folder::listed;
 use crate::app::source::given::AppSource;
 use crate::app::source::locate::DEVELOPMENT;
 use crate::app::source::paths;
 use crate::app::source::paths::PathUse;
 use crate::app::words::is_match;
 use crate::shell_word::quoted;
+
+pub(super) const STARTS_DEVELOPMENT_SERVER: &str = "{} starts a development server, which may show errors and settings to visitors. Give it a command for production.";
 
 /// Returns the application's main service.
 pub(super) fn choose(
@@ -28,6 +30,10 @@ pub(super) fn choose(
 ) -> Result<ProjectService> {
     for path in paths::used(&project.compose, &project.dir) {
         source.refuse_outside(&path.from)?;
+        if path.usage == PathUse::Sources {
+            let words = "{} mounts the application's sources, so it is probably for development. Check its commands and variables, or give another --file.";
+            proposal.warn(words, [&project.shown]);
+        }
     }
     let services = project.compose.services().into_iter();
     let views = services.map(|(name, keys)| ProjectService::read(source, project, name, keys));
@@ -52,7 +58,7 @@ pub(super) fn choose(
             );
         }
     }
-    site_port::choose(project, &views, &routes, proposal)?;
+    site_port::choose(source, project, &views, &routes, proposal)?;
     further_sites::propose(project, &views, &routes, proposal);
     remove_alternatives(project, &mut views, proposal)?;
     for view in views.iter().filter(|view| view.is_built) {
@@ -187,8 +193,7 @@ fn check_command(project: &AppProject, view: &ProjectService, proposal: &mut App
     }
     let command = view.line(project, "command");
     if is_match(DEVELOPMENT, command.as_ref().unwrap_or(&view.stage.command)) {
-        let words = "{} starts a development server, which may show errors and settings to visitors. Give it a command for production.";
-        proposal.warn(words, [&view.name]);
+        proposal.warn(STARTS_DEVELOPMENT_SERVER, [&view.name]);
     }
 }
 
@@ -213,8 +218,7 @@ fn check_build(view: &ProjectService, proposal: &mut AppProposal) -> Result<()> 
         };
         bail!("{} copies {path}, which {why}", view.dockerfile);
     }
-    let text = read_text(&view.recipe).unwrap_or_default();
-    let mut findings = unportable(&view.dockerfile, &text);
+    let mut findings = unportable(&view.dockerfile, &view.recipe);
     findings.retain(|finding| !proposal.findings.contains(finding));
     proposal.findings.extend(findings);
     Ok(())

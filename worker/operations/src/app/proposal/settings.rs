@@ -131,22 +131,7 @@ pub(super) fn propose(
     proposal: &mut AppProposal,
 ) {
     let (mut received, code) = (provided(project, application, proposal), &application.code);
-    for fact in code.all(Topic::Variable).filter(|_| application.is_built) {
-        for (name, value) in fact
-            .value
-            .split(' ')
-            .filter_map(|pair| pair.split_once('='))
-        {
-            if received.insert(name.to_owned()) {
-                let value = value.replace("{url}", &proposal.url);
-                proposal
-                    .app
-                    .variables
-                    .insert(name.to_owned(), literal(&value));
-                proposal.row(name, value, &fact.file);
-            }
-        }
-    }
+    set_production_values(application, &mut received, proposal);
     let mut unset = read(project, application);
     unset.retain(|name, _| !received.contains(name));
     let in_image = secrets_in_image(project, application);
@@ -174,6 +159,13 @@ pub(super) fn propose(
     review_empty_keys(project, application, &values, &mut review);
     offer_redis(project, application, &values, proposal);
     addresses::check(project, &values, proposal);
+    for (name, value) in application.stage.environment() {
+        let better =
+            values::for_production(&name, &value).filter(|_| values.get(&name) == Some(&value));
+        if let Some(better) = better {
+            proposal.doubt(VariableDoubt::Development(better), &name);
+        }
+    }
     let assignments = values
         .iter()
         .map(|(name, value)| format!("{name}={value}\n"));
@@ -184,6 +176,33 @@ pub(super) fn propose(
     }
     if application.is_built {
         report_unset(code, &received, proposal);
+    }
+}
+
+/// Adds the framework's own variables that are not among the `received` ones.
+fn set_production_values(
+    application: &ProjectService,
+    received: &mut BTreeSet<String>,
+    proposal: &mut AppProposal,
+) {
+    let code = &application.code;
+    for fact in code.all(Topic::Variable).filter(|_| application.is_built) {
+        for (name, value) in fact
+            .value
+            .split(' ')
+            .filter_map(|pair| pair.split_once('='))
+        {
+            // The build would get the value too, and then install no development dependencies.
+            let changes_build = name == "NODE_ENV" && application.stage.arguments.contains(name);
+            if !changes_build && received.insert(name.to_owned()) {
+                let value = value.replace("{url}", &proposal.url);
+                proposal
+                    .app
+                    .variables
+                    .insert(name.to_owned(), literal(&value));
+                proposal.row(name, value, &fact.file);
+            }
+        }
     }
 }
 

@@ -11,6 +11,8 @@ use crate::app::compose::file::{dependencies, items};
 use crate::app::compose::ports;
 use crate::app::compose::ports::tcp_port;
 use crate::app::image::{is_backend, is_background, is_companion, is_proxy};
+use crate::app::platform::{Declared, command};
+use crate::app::source::given::AppSource;
 use crate::app::words::{find, has_word};
 
 const NOT_HTTP: [u16; 16] = [
@@ -82,6 +84,10 @@ fn guessed_port(view: &ProjectService, project: &AppProject) -> Option<(u16, Str
         (
             by_code.map(|fact| fact.value.clone()),
             by_code.map_or("", |fact| &fact.file),
+        ),
+        (
+            project.sets_port.then(|| "8080".to_owned()),
+            "default, in PORT",
         ),
     ];
     guesses
@@ -156,14 +162,43 @@ fn candidates<'v>(
     all
 }
 
+/// A written Dockerfile with a port configures its server itself, whatever the platform's had.
+fn declared_port(
+    option: Option<u16>,
+    source: &AppSource,
+    views: &[ProjectService],
+) -> Option<Declared<u16>> {
+    if let Some(value) = option {
+        let file = "--port";
+        return Some(Declared { value, file });
+    }
+    let declaration = &source.declaration;
+    let in_command = declaration.web.as_ref().and_then(|web| {
+        let value = command::port_in(&source.web_command()?)?;
+        Some(Declared {
+            value,
+            file: web.file,
+        })
+    });
+    let is_fixed =
+        source.written.is_some() && views.iter().any(|it| !it.stage.tcp_ports.is_empty());
+    declaration
+        .port
+        .clone()
+        .filter(|_| !is_fixed)
+        .or(in_command)
+}
+
 pub(super) fn choose(
+    source: &AppSource,
     project: &AppProject,
     views: &[ProjectService],
     routes: &str,
     proposal: &mut AppProposal,
 ) -> Result<()> {
     let settings = &proposal.options.settings;
-    let (named, wanted) = (settings.service.clone(), settings.port);
+    let given = declared_port(settings.port, source, views);
+    let (named, wanted) = (settings.service.clone(), given.as_ref().map(|it| it.value));
     let is_named = |it: &Candidate<'_>| named.as_ref() == Some(&it.service.name);
     let has_application = views
         .iter()
@@ -215,7 +250,7 @@ pub(super) fn choose(
         proposal.row(
             "port",
             format!("{port} of {}", service.name),
-            if wanted.is_some() { "--port" } else { source },
+            given.map_or(source.as_str(), |it| it.file),
         );
     }
     Ok(())

@@ -13,6 +13,7 @@ use super::{AppProject, AppProposal, migration, mounts, settings};
 use crate::app::description::AppDescription;
 use crate::app::names::{file_name, folder_of, label, normalized};
 use crate::app::options::AppVolume;
+use crate::app::platform::FLY_TOML;
 use crate::app::words::{find, is_match};
 
 /// A variable's value that names a database file. The group is its path.
@@ -33,7 +34,16 @@ pub(super) fn propose(
             true => format!("{} (a data folder)", volume.path),
             false => volume.path.clone(),
         };
-        let row = [value, "--volume".to_owned()];
+        let is_given = proposal
+            .options
+            .settings
+            .volumes
+            .iter()
+            .any(|it| it.path == volume.path);
+        let row = [
+            value,
+            if is_given { "--volume" } else { FLY_TOML }.to_owned(),
+        ];
         proposal.volume_rows.insert(volume.path.clone(), row);
     }
     let is_kept = server == ProposedDatabase::None && keep_sqlite(project, application, proposal);
@@ -210,6 +220,11 @@ fn keep(
     };
     if mounted.iter().any(|outer| folder.starts_with(outer)) {
         return Some(folder);
+    }
+    // Rails takes `sqlite3:///data/app.db` for an absolute path, unlike SQLAlchemy.
+    let absolute = Path::new("/").join(&fact.value);
+    if fact.file == "DATABASE_URL" && mounted.iter().any(|outer| absolute.starts_with(outer)) {
+        return Some(absolute);
     }
     let files = Vec::from_iter(application.files_in(&folder));
     // A volume would keep the first release's code for ever.

@@ -443,7 +443,7 @@ impl<'a> ValueReview<'a> {
     }
 
     /// Returns a reference to the secret that replaces the value `old`.
-    fn generate(&mut self, name: &str, old: &str, file: &str) -> String {
+    pub(super) fn generate(&mut self, name: &str, old: &str, file: &str) -> String {
         let role = match self.role(name) {
             VariableRole::OwnKey | VariableRole::OtherKey => VariableRole::OwnKey,
             VariableRole::Login => VariableRole::Login,

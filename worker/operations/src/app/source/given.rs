@@ -1,5 +1,6 @@
 //! Tells apart what `app add` takes, and finds its files.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
@@ -9,13 +10,16 @@ use windlass_model::model::stack::Stack;
 
 use super::git_context::GitContext;
 use super::locate::{DEPLOYMENT_FOLDERS, FileSearch};
+use super::without_compose::{self, BuildChoice};
 use super::{locate, stored};
 use crate::BuiltInFiles;
+use crate::app::buildpack::{self, WrittenDockerfile};
 use crate::app::image;
 use crate::app::names::{
     file_name, folder_of, is_dockerfile, is_yaml, label, normalized, relative,
 };
 use crate::app::options::AddOptions;
+use crate::app::platform::{self, Declaration, PROCFILE};
 use crate::app::proposal::frameworks;
 use crate::app::words::has_word;
 
@@ -38,6 +42,10 @@ pub(crate) struct AppSource {
     pub(crate) candidates: Vec<String>,
     /// Whether that choice was arbitrary.
     pub(crate) is_tied: bool,
+    /// What a Procfile, fly.toml or app.json declares. It is empty beside a Compose file.
+    pub(crate) declaration: Declaration,
+    /// It takes the place of the Dockerfile that `recipe` names.
+    pub(crate) written: Option<WrittenDockerfile>,
     /// Whether `root` has the stored sources of a stack's build.
     is_unpacked: bool,
 }
@@ -91,6 +99,8 @@ impl AppSource {
             remote: None,
             candidates: Vec::new(),
             is_tied: false,
+            declaration: Declaration::default(),
+            written: None,
             is_unpacked: false,
         }
     }
@@ -136,57 +146,83 @@ impl AppSource {
         let dir = if path.is_dir() { path } else { folder_of(path) }.canonicalize()?;
         let top = stored::root_of(&dir);
         let home = outside_deployment_folders(&dir, top.as_deref());
+        let root = top.unwrap_or_else(|| home.to_owned());
         let search = FileSearch {
             dir: &dir,
             is_url: remote.is_some(),
             has_options: args.describes_application(),
         };
-        let (candidates, is_tied) = match &args.source.file {
+        let named = match &args.source.file {
             Some(_) if !path.is_dir() => {
                 bail!("with --file, give the folder instead of {}", path.display())
             }
-            Some(file) => (vec![file.clone()], false),
-            None if path.is_dir() => search.candidates(),
-            None => (vec![file_name(path).to_owned()], false),
+            Some(file) => Some(file.as_str()),
+            None => (!path.is_dir()).then(|| file_name(path)),
         };
-        let chosen = candidates.first().with_context(|| {
-            format!(
-                "{} has neither a Compose file nor a Dockerfile. {}",
-                path.display(),
-                frameworks::dockerfile_advice(&dir)
-            )
-        })?;
-        let file = normalized(&dir.join(chosen));
-        ensure!(file.is_file(), "{} has no {chosen}", path.display());
-        let root = top.unwrap_or_else(|| home.to_owned());
-        let recipe =
-            if is_dockerfile(file_name(&file)) || args.source.file.is_some() && !is_yaml(chosen) {
-                let context = context_of(&file, &dir, &root, args)?;
-                AppRecipe::Dockerfile {
-                    file: relative(&file, &context),
-                    context,
-                }
-            } else {
-                ensure!(
-                    args.source.context.is_none(),
-                    "--context needs a Dockerfile: name it with --file"
-                );
-                AppRecipe::Compose(if path.is_dir() {
-                    path.join(chosen)
-                } else {
-                    path.to_owned()
-                })
-            };
-        Ok(Self {
-            recipe,
+        let (ranked, is_tied) = match named {
+            Some(_) => Default::default(),
+            None => search.candidates(),
+        };
+        let choice = match named {
+            Some(file) if !dir.join(file).is_file() => bail!("{} has no {file}", path.display()),
+            Some(file) if file == PROCFILE || buildpack::is_manifest(file) => BuildChoice::Written,
+            Some(file) if !platform::FILES.contains(&file) => BuildChoice::File(file.to_owned()),
+            _ => without_compose::choose(&dir, &ranked)?,
+        };
+        let mut candidates = Vec::from_iter(ranked.into_iter().map(|(_, file)| file));
+        let mut source = Self {
+            recipe: recipe_of(&choice, path, &dir, &root, args)?,
             name: label(file_name(home)),
             home: home.to_owned(),
+            is_tied: is_tied && matches!(choice, BuildChoice::File(_)),
             root,
             remote,
-            candidates,
-            is_tied,
-            is_unpacked: false,
-        })
+            ..Self::of_image("")
+        };
+        source
+            .read_declaration(&dir, matches!(choice, BuildChoice::Written), args)
+            .with_context(|| format!("cannot add {}", path.display()))?;
+        let chosen = match choice {
+            BuildChoice::File(file) | BuildChoice::DeclaredDockerfile(file) => file,
+            BuildChoice::Image(_) | BuildChoice::Written => String::new(),
+        };
+        candidates.retain(|file| *file != chosen);
+        source.candidates = [vec![chosen], candidates].concat();
+        Ok(source)
+    }
+
+    fn read_declaration(&mut self, dir: &Path, is_written: bool, args: &AddOptions) -> Result<()> {
+        let dir = match &self.recipe {
+            AppRecipe::Compose(_) => return Ok(()),
+            AppRecipe::Dockerfile { context, .. } => context,
+            AppRecipe::Image(_) => dir,
+        };
+        self.refuse_outside(dir)?;
+        let mut declaration = platform::read(dir)?;
+        if !args.guesses {
+            declaration.omit_additions();
+        }
+        if is_written {
+            self.written = Some(buildpack::write(dir, &declaration, &BTreeSet::new())?);
+        } else {
+            declaration.fit_to_own_image();
+        }
+        self.declaration = declaration;
+        Ok(())
+    }
+
+    /// Writes the Dockerfile again, with an `ARG` for each variable that its build must get.
+    pub(crate) fn declare_arguments(&mut self, names: &BTreeSet<String>) -> Result<()> {
+        if let (Some(written), AppRecipe::Dockerfile { context, .. }) =
+            (&mut self.written, &self.recipe)
+        {
+            *written = buildpack::write(context, &self.declaration, names)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn web_command(&self) -> Option<String> {
+        web_command(&self.declaration, self.written.is_some())
     }
 
     /// A path as the application's repository has it.
@@ -209,6 +245,54 @@ impl AppSource {
         );
         Ok(())
     }
+}
+
+/// The declared web process, as a written image or the application's own one runs it.
+pub(crate) fn web_command(declaration: &Declaration, is_written: bool) -> Option<String> {
+    if is_written {
+        return Some(buildpack::web_command(&declaration.web.as_ref()?.value));
+    }
+    let mut fitted = declaration.clone();
+    fitted.fit_to_own_image();
+    fitted.web.map(|it| it.value)
+}
+
+/// `path` is what the owner gave, and `dir` its folder.
+fn recipe_of(
+    choice: &BuildChoice,
+    path: &Path,
+    dir: &Path,
+    root: &Path,
+    args: &AddOptions,
+) -> Result<AppRecipe> {
+    let is_named = args.source.file.is_some();
+    let (file, context) = match choice {
+        BuildChoice::Image(image) => return Ok(AppRecipe::Image(image.clone())),
+        BuildChoice::DeclaredDockerfile(file) if args.source.context.is_none() => {
+            (normalized(&dir.join(file)), dir.to_owned())
+        }
+        BuildChoice::Written if args.source.context.is_none() => {
+            (dir.join("Dockerfile"), dir.to_owned())
+        }
+        BuildChoice::File(file) | BuildChoice::DeclaredDockerfile(file)
+            if is_dockerfile(file_name(Path::new(file))) || is_named && !is_yaml(file) =>
+        {
+            let file = normalized(&dir.join(file));
+            let context = context_of(&file, dir, root, args)?;
+            (file, context)
+        }
+        BuildChoice::File(file) if args.source.context.is_none() => {
+            let file = if path.is_dir() {
+                path.join(file)
+            } else {
+                path.to_owned()
+            };
+            return Ok(AppRecipe::Compose(file));
+        }
+        _ => bail!("--context needs a Dockerfile: name it with --file"),
+    };
+    let file = relative(&file, &context);
+    Ok(AppRecipe::Dockerfile { context, file })
 }
 
 /// The context of a Dockerfile. `dir` is the folder that was given.

@@ -16,11 +16,11 @@ const NOT_FOR_PRODUCTION: &str = "ci cypress debug dev devcontainer development 
                                   modules override playwright staging test testing tests vendor";
 /// Folders that are about the application around them.
 pub(crate) const DEPLOYMENT_FOLDERS: &str = "compose container containers contrib deploy deployment docker dockerfiles infra ops packaging prod production";
-pub(crate) const DEVELOPMENT: &str = r"runserver|(run|yarn|pnpm|next) (start:)?dev\b|nodemon|settings\.(dev|local)|laravel/sail|sleep infinity";
+pub(crate) const DEVELOPMENT: &str = r"runserver|(run|yarn|pnpm|next) (start:)?dev\b|nodemon|settings\.(dev|local)|laravel/sail|\bbin/dev\b|--reload\b|\bair -c\b|sleep infinity";
 
 /// The kinds of file that may describe an application, the preferred one first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum FileRank {
+pub(super) enum FileRank {
     UsualCompose,
     /// It has a queue or volumes, which the Dockerfile alone would lack.
     NeededCompose,
@@ -32,6 +32,8 @@ enum FileRank {
     /// It has no command either, and probably builds a package.
     IdleDockerfile,
     Development,
+    /// It runs a developer's databases, without the application.
+    OnlyBackends,
 }
 
 pub(crate) struct FileSearch<'a> {
@@ -44,7 +46,7 @@ pub(crate) struct FileSearch<'a> {
 
 impl FileSearch<'_> {
     /// The candidates, best first, and whether the first two are equally good.
-    pub(crate) fn candidates(&self) -> (Vec<String>, bool) {
+    pub(super) fn candidates(&self) -> (Vec<(FileRank, String)>, bool) {
         let mut files = listed(self.dir).unwrap_or_default();
         files.extend(
             COMPOSE_FILES
@@ -94,7 +96,10 @@ impl FileSearch<'_> {
                 .filter(|dir| !has_word(DEPLOYMENT_FOLDERS, &dir.to_string_lossy()))
         };
         let is_tied = matches!(&ranked[..], [(one, .., first), (other, .., second), ..] if one == other && top(first) != top(second));
-        (ranked.into_iter().map(|(.., path)| path).collect(), is_tied)
+        let ranked = ranked
+            .into_iter()
+            .map(|((rank, ..), .., path)| (rank, path));
+        (ranked.collect(), is_tied)
     }
 
     fn has_usual_compose(&self) -> bool {
@@ -160,20 +165,17 @@ impl FileSearch<'_> {
         let has_volumes = services
             .iter()
             .any(|keys| !items(keys, "volumes").is_empty());
-        Some(
-            if only(is_backend) || has(DEVELOPMENT) || has_production && is_usual && has(r"^\./?:/")
-            {
-                FileRank::Development
-            } else if is_usual && !self.is_url {
-                FileRank::UsualCompose
-            } else if !self.has_options
-                && (has_queue || is_usual && has_volumes && !has(r"^\./?:/"))
-            {
-                FileRank::NeededCompose
-            } else {
-                FileRank::OtherCompose
-            },
-        )
+        Some(if only(is_backend) {
+            FileRank::OnlyBackends
+        } else if has(DEVELOPMENT) || has_production && is_usual && has(r"^\./?:/") {
+            FileRank::Development
+        } else if is_usual && !self.is_url {
+            FileRank::UsualCompose
+        } else if !self.has_options && (has_queue || is_usual && has_volumes && !has(r"^\./?:/")) {
+            FileRank::NeededCompose
+        } else {
+            FileRank::OtherCompose
+        })
     }
 }
 

@@ -10,3 +10,4 @@ pub(super) mod locate;
 pub(super) mod paths;
 pub(super) mod provenance;
 pub(super) mod stored;
+pub(super) mod without_compose;

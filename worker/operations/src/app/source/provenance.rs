@@ -8,7 +8,9 @@ use jiff::Timestamp;
 use windlass_report::report::escape::clean;
 
 use super::copy::FolderCopy;
+use super::without_compose::{FOLDER_KEY, fingerprint};
 use crate::app::compose::file::{ComposeFile, RELEASE_KEYS};
+use crate::app::names::relative;
 use crate::setup::git;
 
 const LONGEST_SUBJECT: usize = 200;
@@ -42,6 +44,19 @@ pub(crate) fn record_compose(compose: &mut ComposeFile, root: &Path, file: &str)
     compose.set_source("file", Some(file))?;
     compose.set_source("compose_commit", Some(&commit))?;
     compose.set_source("compose_blob", Some(&blob))
+}
+
+/// Records the state of the platform's files in `dir`, in the keys that a Compose file's state has.
+pub(crate) fn record_declarations(
+    compose: &mut ComposeFile,
+    root: &Path,
+    dir: &Path,
+) -> Result<()> {
+    let folder = Some(relative(dir, root)).filter(|it| !it.is_empty());
+    compose.set_source(FOLDER_KEY, Some(folder.as_deref().unwrap_or(".")))?;
+    let commit = git::elsewhere(root, &["rev-parse", "HEAD"])?;
+    compose.set_source("compose_commit", Some(&commit))?;
+    compose.set_source("compose_blob", Some(&fingerprint(dir, compose)))
 }
 
 /// The id of a file in the checkout's commit.

@@ -88,7 +88,8 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
 
 fn sync_step(args: &AppRelease) -> Step {
     let command = format!("windlass app sync {} {}", args.name, quoted(&args.version));
-    Step::new("Its Compose file has changed. Review and take over the changes:").command(command)
+    Step::new("Its Compose file or declarations have changed. Review and take over the changes:")
+        .command(command)
 }
 
 /// The interruptions of the services whose image changes, unless they only work in the background.

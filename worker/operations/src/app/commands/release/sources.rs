@@ -15,7 +15,7 @@ use crate::app::source::folder::read_text;
 use crate::app::source::git_context::GitContext;
 use crate::app::source::paths::{PathUse, UsedPath};
 use crate::app::source::stored::BuildSources;
-use crate::app::source::{paths, provenance, stored};
+use crate::app::source::{paths, provenance, stored, without_compose};
 use crate::checkout::Checkout;
 use crate::remote_worker;
 use crate::setup::change::RepoChange;
@@ -215,7 +215,8 @@ impl ReleasedStack {
         let blob = self
             .compose
             .source("file")
-            .and_then(|file| provenance::blob(&copy.root, &file));
+            .and_then(|file| provenance::blob(&copy.root, &file))
+            .or_else(|| without_compose::fingerprint_in(&copy.root, &self.compose));
         self.needs_sync = blob
             .zip(self.compose.source("compose_blob"))
             .is_some_and(|(new, old)| new != old);
@@ -230,7 +231,7 @@ impl ReleasedStack {
     }
 
     /// Replaces what `app add` has copied or stored. The stack keeps its Compose file and its env files.
-    pub(super) fn copy_sources(
+    pub(crate) fn copy_sources(
         &mut self,
         session: &Checkout,
         change: &mut RepoChange,

@@ -1,9 +1,11 @@
-//! `windlass app sync`: takes over an application's changed Compose file, with the sources of the
-//! same commit. Such a file can grant root on the nodes, so the owner sees the difference first.
+//! `windlass app sync`: takes over an application's changed Compose file or declarations, with the
+//! sources of the same commit. Such a file can grant root on the nodes, so the owner sees the difference first.
 
+mod declared;
 mod difference;
 mod gains;
 mod intake;
+mod platform;
 mod upstream;
 
 use std::collections::BTreeSet;
@@ -18,50 +20,52 @@ use super::delivery::{AppEdit, existing};
 use crate::app::compose::document;
 use crate::app::compose::secrets::StackSecrets;
 use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::source::copy::FolderCopy;
+use crate::app::source::without_compose::FOLDER_KEY;
 use crate::app::source::{provenance, stored};
 use crate::setup::change::RepoChange;
 use crate::setup::placement;
 use intake::FileIntake;
 use upstream::UpstreamFile;
 
+/// What has been merged into the stack's Compose file.
+struct Takeover {
+    secrets: StackSecrets,
+    /// The new secrets whose values the application's Git has.
+    published: BTreeSet<String>,
+    copy: FolderCopy,
+    /// The keys that have changed on both sides.
+    conflicts: Vec<String>,
+    warnings: Vec<Text>,
+}
+
 pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bool) -> Result<()> {
     let session = edit.session;
     let (mut change, mut stack) = edit.open()?;
-    let model = change.model()?;
-    let scratch = tempfile::tempdir()?;
-    let source = source.unwrap_or_else(|| upstream::default_branch(&stack));
-    let upstream = UpstreamFile::find(session, &stack, source, scratch.path())?;
-    let subject = format!("Take over the Compose file of {}", edit.name);
-    let headline = Text::fill("{} has the changes of {}.", [&stack.folder, &upstream.file]);
-    let message = Message::new(Level::Fine, headline);
-    if base.is_none()
-        && provenance::blob(&upstream.root, &upstream.file) == stack.compose.source("compose_blob")
-    {
-        return edit.deliver(change, &subject, message);
-    }
-    let ours = document::data(&stack.compose.tree);
-    let (theirs, used) = upstream.current(&stack)?;
-    let (mut merged, conflicts) = merge::stack(&upstream.base(&stack, base)?, &theirs, &ours);
-    let mut secrets = StackSecrets::of(edit.name, change.snapshot());
-    intake::seal(&[], &mut merged, &ours, &mut secrets);
-    let mut published = BTreeSet::from_iter(secrets.values.keys().cloned());
-    document::rewrite(&mut stack.compose, &merged)?;
-    let intake = FileIntake {
-        upstream: &upstream,
-        used: &used,
-        stack: &mut stack,
-        change: &mut change,
-        secrets: &mut secrets,
-        published: &mut published,
+    let (model, ours) = (change.model()?, document::data(&stack.compose.tree));
+    let source = source
+        .unwrap_or_else(|| upstream::default_branch(&stack))
+        .to_owned();
+    let (what, file, taken) = if stack.compose.source(FOLDER_KEY).is_some() {
+        let taken = platform::take_over(edit, &mut change, &mut stack, &source, base)?;
+        ("declarations", source, taken)
+    } else {
+        let scratch = tempfile::tempdir()?;
+        let upstream = UpstreamFile::find(session, &stack, &source, scratch.path())?;
+        let taken = take_over_compose(edit, &mut change, &mut stack, &upstream, base)?;
+        ("Compose file", upstream.file, taken)
     };
-    let copy = intake.run(session.repo())?;
-    provenance::record_release(&mut stack.compose, &copy)?;
-    provenance::record_compose(&mut stack.compose, &upstream.root, &upstream.file)?;
+    let subject = format!("Take over the {what} of {}", edit.name);
+    let headline = Text::fill("{} has the changes of {}.", [&stack.folder, &file]);
+    let message = Message::new(Level::Fine, headline);
+    let Some(taken) = taken else {
+        return edit.deliver(change, &subject, message);
+    };
     change.put(&stack.compose.path, &stack.compose.text);
-    for (name, value) in &secrets.values {
+    for (name, value) in &taken.secrets.values {
         change.put_secret(&model, name, value)?;
     }
-    let mut notes = copy.notes();
+    let mut notes = taken.copy.notes();
     if change.model().is_err() {
         // New volumes join the stack's other data.
         let services = document::pairs(&ours["services"]);
@@ -76,14 +80,54 @@ pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bo
     }
     change.make_secrets(session)?;
     change.verify(session)?;
-    let warnings = warnings(&conflicts, &published);
+    let warnings = [warnings(&taken.conflicts, &taken.published), taken.warnings].concat();
     show(edit, &change, &ours, &model, &notes, &warnings)?;
     ensure!(
         yes || session.console().confirm("Take this over?"),
         "nothing was changed"
     );
-    stored::retain(session.repo(), copy.pins.values())?;
+    stored::retain(session.repo(), taken.copy.pins.values())?;
     edit.deliver(change, &subject, message)
+}
+
+/// Returns `None` if nothing has changed.
+fn take_over_compose(
+    edit: &AppEdit<'_>,
+    change: &mut RepoChange,
+    stack: &mut ReleasedStack,
+    upstream: &UpstreamFile,
+    base: Option<&str>,
+) -> Result<Option<Takeover>> {
+    if base.is_none()
+        && provenance::blob(&upstream.root, &upstream.file) == stack.compose.source("compose_blob")
+    {
+        return Ok(None);
+    }
+    let ours = document::data(&stack.compose.tree);
+    let (theirs, used) = upstream.current(stack)?;
+    let (mut merged, conflicts) = merge::stack(&upstream.base(stack, base)?, &theirs, &ours);
+    let mut secrets = StackSecrets::of(edit.name, change.snapshot());
+    intake::seal(&[], &mut merged, &ours, &mut secrets);
+    let mut published = BTreeSet::from_iter(secrets.values.keys().cloned());
+    document::rewrite(&mut stack.compose, &merged)?;
+    let intake = FileIntake {
+        upstream,
+        used: &used,
+        stack,
+        change,
+        secrets: &mut secrets,
+        published: &mut published,
+    };
+    let copy = intake.run(edit.session.repo())?;
+    provenance::record_release(&mut stack.compose, &copy)?;
+    provenance::record_compose(&mut stack.compose, &upstream.root, &upstream.file)?;
+    Ok(Some(Takeover {
+        secrets,
+        published,
+        copy,
+        conflicts,
+        warnings: Vec::new(),
+    }))
 }
 
 fn warnings(conflicts: &[String], published: &BTreeSet<String>) -> Vec<Text> {

@@ -29,6 +29,26 @@ pub(super) fn default_branch(stack: &ReleasedStack) -> &str {
     branch.unwrap_or("HEAD")
 }
 
+/// The top of the application's checkout, and whether it had to be cloned into `scratch`.
+pub(super) fn check_out(
+    session: &Checkout,
+    stack: &ReleasedStack,
+    source: &str,
+    scratch: &Path,
+) -> Result<(PathBuf, bool)> {
+    let path = Path::new(source);
+    // A branch may have the name of a folder here, such as `docs`.
+    let is_local = source.starts_with(['.', '/'])
+        || path.exists() && stored::root_of(path) != stored::root_of(Path::new("."));
+    if is_local {
+        let root =
+            stored::root_of(path).with_context(|| format!("{source} is not in a Git checkout"))?;
+        return Ok((root, false));
+    }
+    let remote = GitContext::parse(source).map_or_else(|| stack.repository_at(session, source), Ok);
+    Ok((remote?.check_out(scratch)?, true))
+}
+
 impl UpstreamFile {
     /// A revision or URL is checked out in `scratch`.
     pub(super) fn find(
@@ -39,21 +59,10 @@ impl UpstreamFile {
     ) -> Result<Self> {
         let path = Path::new(source);
         let mut file = stack.compose.source("file");
-        // A branch may have the name of a folder here, such as `docs`.
-        let is_local = source.starts_with(['.', '/'])
-            || path.exists() && stored::root_of(path) != stored::root_of(Path::new("."));
-        let root = if is_local {
-            let root = stored::root_of(path)
-                .with_context(|| format!("{source} is not in a Git checkout"))?;
-            if path.is_file() {
-                file = Some(relative(&path.canonicalize()?, &root));
-            }
-            root
-        } else {
-            let remote =
-                GitContext::parse(source).map_or_else(|| stack.repository_at(session, source), Ok);
-            remote?.check_out(scratch)?
-        };
+        let (root, is_cloned) = check_out(session, stack, source, scratch)?;
+        if !is_cloned && path.is_file() {
+            file = Some(relative(&path.canonicalize()?, &root));
+        }
         let file = file.context(
             "`x-source` names no Compose file: if the application has one, give its path",
         )?;
@@ -65,7 +74,7 @@ impl UpstreamFile {
         Ok(Self {
             root,
             file,
-            is_cloned: !is_local,
+            is_cloned,
         })
     }
 

@@ -17,6 +17,8 @@ use windlass_service::daemon::app_follow::order::{
 use windlass_service::daemon::app_follow::rule::FollowedSource;
 
 use crate::Exit;
+use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::source::without_compose::fingerprint_in;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::git;
@@ -41,16 +43,17 @@ fn release(session: &Checkout, order: &ReleaseOrder) -> Result<(), ReleaseFailur
             .map_err(shown)
             .map_err(ReleaseFailure::Interrupted)?;
     }
-    write(session, order, &root).map_err(|error| match error.downcast() {
+    let declared = write(session, order, &root).map_err(|error| match error.downcast() {
         Ok(edit::NewCredentials(files)) => ReleaseFailure::Credentials(files),
         Err(other) => ReleaseFailure::Unusable(shown(other)),
     })?;
-    cluster::push(order, &message(order, &root))
+    cluster::push(order, &message(order, &root, declared))
         .map_err(shown)
         .map_err(ReleaseFailure::NotPushed)
 }
 
-fn write(session: &Checkout, order: &ReleaseOrder, root: &Path) -> Result<()> {
+/// Returns the fingerprint of the commit's declarations, if the stack was made of such.
+fn write(session: &Checkout, order: &ReleaseOrder, root: &Path) -> Result<Option<String>> {
     ensure!(
         order.version != order.base,
         "a stack cannot follow the cluster's own branch"
@@ -63,11 +66,16 @@ fn write(session: &Checkout, order: &ReleaseOrder, root: &Path) -> Result<()> {
         &order.version,
         root,
     )?;
-    change.apply(None).map(drop)
+    let stack = ReleasedStack::open(&change, &order.rule.stack)?;
+    change.apply(None)?;
+    let is_branch = order.rule.branch().is_some();
+    Ok(is_branch
+        .then(|| fingerprint_in(root, &stack.compose))
+        .flatten())
 }
 
 /// It quotes no text of the application, which could imitate a trailer.
-fn message(order: &ReleaseOrder, root: &Path) -> String {
+fn message(order: &ReleaseOrder, root: &Path, declared: Option<String>) -> String {
     let (stack, version) = (&order.rule.stack, &order.version);
     let (shown, file) = match &order.rule.source {
         FollowedSource::Branch(branch) => (format!("{version:.7}"), branch.compose_file.as_ref()),
@@ -79,6 +87,7 @@ fn message(order: &ReleaseOrder, root: &Path) -> String {
     let blob = file
         .and_then(|file| git::run(root, &["rev-parse", "--verify", &format!("HEAD:{file}")]).ok());
     let compose = blob
+        .or(declared)
         .map(|blob| format!("{COMPOSE_TRAILER}{blob}\n"))
         .unwrap_or_default();
     format!("Release {stack} {shown}\n\n{RELEASE_TRAILER}{stack} {version}\n{compose}")

@@ -1,0 +1,5 @@
+module example.org/notes
+
+go 1.24
+
+require github.com/lib/pq v1.10.9

@@ -1,0 +1,3 @@
+class FinishJob < ActiveJob::Base
+  def perform(note) = note.update!(state: "done")
+end

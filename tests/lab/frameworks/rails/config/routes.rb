@@ -1,0 +1,4 @@
+Rails.application.routes.draw do
+  get "up" => "rails/health#show"
+  match "/" => "notes#index", via: [:get, :post]
+end

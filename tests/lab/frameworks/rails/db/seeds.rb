@@ -1,0 +1,1 @@
+Note.create!(text: "sample", state: "seeded")

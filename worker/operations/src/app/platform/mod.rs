@@ -1,0 +1,40 @@
+//! Reads what an application has declared for Heroku, Dokku or Fly, and the variables that they export.
+
+mod app_json;
+pub(super) mod command;
+mod declaration;
+pub(super) mod export;
+mod fly;
+mod omission;
+mod procfile;
+pub(super) mod unread;
+
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::source::folder::read_text;
+pub(super) use declaration::{Declaration, Declared, DeclaredValue, Process, ServerKind};
+use omission::Omission;
+
+pub(super) const PROCFILE: &str = "Procfile";
+pub(super) const APP_JSON: &str = "app.json";
+pub(super) const FLY_TOML: &str = "fly.toml";
+/// The files that are read. A later one overrides an earlier one.
+pub(super) const FILES: [&str; 3] = [PROCFILE, APP_JSON, FLY_TOML];
+
+pub(super) fn read(dir: &Path) -> Result<Declaration> {
+    let mut declaration = Declaration::default();
+    for file in FILES.into_iter().filter(|file| dir.join(file).is_file()) {
+        let text = read_text(&dir.join(file))?;
+        let path = dir.join(file).display().to_string();
+        match file {
+            PROCFILE => procfile::read(dir, &text, &mut declaration),
+            APP_JSON => app_json::read(&path, &text, &mut declaration)?,
+            _ => fly::read(&path, &text, &mut declaration)?,
+        }
+    }
+    declaration.omit_platform_variables();
+    declaration.verify()?;
+    Ok(declaration)
+}
