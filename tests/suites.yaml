@@ -1473,6 +1473,21 @@ suites:
       - worker/operations/src/app/
       - worker/service/src/deploy/sources.
 
+  - name: frameworks
+    image: stack
+    on_demand: true
+    needs: [authority]
+    tests:
+      - "windlass-tests::e2e onboarding::frameworks::"
+    inputs:
+      - tests/lab/frameworks/
+      - tests/lab/images/debian.sh
+      - tests/lab/images/official.sh
+      - tests/lab/images/official/
+      - tests/tests/onboarding/frameworks.
+      - worker/operations/src/app/buildpack/
+      - worker/operations/src/app/platform/
+
   - name: push-to-deploy
     image: stack
     on_demand: true

@@ -4,6 +4,7 @@ mod application;
 mod cloudflare;
 mod component_update;
 mod dns_failover;
+mod frameworks;
 mod growth;
 mod lifetime;
 mod lockouts;

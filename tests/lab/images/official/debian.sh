@@ -1,0 +1,2 @@
+# shellcheck shell=bash disable=SC2154 # official.sh sets the variables
+debian ca-certificates
