@@ -832,7 +832,7 @@ suites:
   - name: app-add
     tests:
       - "windlass::integration definitions::app::"
-    inputs: [worker/operations/src/app/, worker/operations/src/pull/, worker/cli/src/pull.rs, worker/operations/src/backup/, worker/report/src/health/backup_layout.rs, worker/operations/src/setup/, worker/cli/src/app, repo-template/components/stacks/windlass_stacks/diagnosis/, worker/model/src/model/compose/, worker/tests/definitions/app]
+    inputs: [worker/operations/src/app/, worker/operations/src/pull/, worker/cli/src/pull.rs, worker/operations/src/backup/, worker/report/src/health/backup_layout.rs, worker/operations/src/setup/, worker/cli/src/app, repo-template/components/stacks/windlass_stacks/diagnosis/, worker/model/src/model/compose/, worker/tests/definitions/app, tests/lab/frameworks/]
 
   - name: systems
     image: core
