@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow, ensure};
 use serde_json::Value;
 use windlass_model::snapshot::as_text;
 
-use crate::app::source::folder::listed;
+use crate::app::source::folder::{leads_outside, listed};
 use crate::app::words::{find, find_all, is_match};
 
 /// Lock files exceed the limit of the cluster's files.
@@ -25,6 +25,7 @@ impl<'a> Project<'a> {
     pub(super) fn open(dir: &'a Path) -> Result<Self> {
         let mut files = listed(dir)?;
         files.retain(|path| is_match(r"\A[\w.][\w./@+-]*\z", path) && dir.join(path).is_file());
+        files.retain(|path| !leads_outside(dir, path));
         files.sort_by_key(|path| (path.matches('/').count(), path.clone()));
         Ok(Self { dir, files })
     }

@@ -11,9 +11,9 @@ pub(super) mod unread;
 
 use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
-use super::source::folder::read_text;
+use super::source::folder::{leads_outside, read_text};
 pub(super) use declaration::{Declaration, Declared, DeclaredValue, Process, ServerKind};
 use omission::Omission;
 
@@ -26,8 +26,12 @@ pub(super) const FILES: [&str; 3] = [PROCFILE, APP_JSON, FLY_TOML];
 pub(super) fn read(dir: &Path) -> Result<Declaration> {
     let mut declaration = Declaration::default();
     for file in FILES.into_iter().filter(|file| dir.join(file).is_file()) {
-        let text = read_text(&dir.join(file))?;
         let path = dir.join(file).display().to_string();
+        ensure!(
+            !leads_outside(dir, file),
+            "{path} leads out of the repository: replace the link with a file"
+        );
+        let text = read_text(&dir.join(file))?;
         match file {
             PROCFILE => procfile::read(dir, &text, &mut declaration),
             APP_JSON => app_json::read(&path, &text, &mut declaration)?,

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::declaration::items;
-use crate::app::source::folder::read_text;
+use crate::app::source::folder::{leads_outside, read_text};
 use crate::app::words::is_match;
 use crate::setup::yaml_edit;
 
@@ -20,7 +20,10 @@ pub(crate) struct UnreadFile {
 pub(crate) fn among(dir: &Path, files: &[String]) -> Vec<UnreadFile> {
     let unread = files.iter().filter(|file| is_match(UNREAD, file));
     let described = unread.map(|path| {
-        let text = read_text(&dir.join(path)).unwrap_or_default();
+        let text = read_text(&dir.join(path))
+            .ok()
+            .filter(|_| !leads_outside(dir, path));
+        let text = text.unwrap_or_default();
         UnreadFile {
             processes: processes(&yaml_edit::get(&text, &[]).unwrap_or_default()),
             path: path.clone(),

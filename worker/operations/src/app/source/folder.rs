@@ -44,6 +44,21 @@ pub(crate) fn read_text(path: &Path) -> Result<String> {
     String::from_utf8(read(path)?).with_context(|| format!("{} is not text", path.display()))
 }
 
+/// Whether the file in `dir` is a link that leaves the application's repository, or enters Git's own
+/// folder. Somebody else's repository must not name the owner's files.
+pub(crate) fn leads_outside(dir: &Path, file: &str) -> bool {
+    let path = dir.join(file);
+    if !path.is_symlink() {
+        return false;
+    }
+    let (Ok(dir), Ok(target)) = (dir.canonicalize(), path.canonicalize()) else {
+        return true;
+    };
+    let root = dir.ancestors().find(|it| it.join(".git").exists());
+    let inner = target.strip_prefix(root.unwrap_or(&dir));
+    !inner.is_ok_and(|inner| inner.iter().all(|part| part != ".git"))
+}
+
 /// Whether Git tracks more in this folder than a placeholder such as `.gitkeep`.
 pub(crate) fn has_tracked_files(dir: &Path) -> bool {
     let tracked = git::elsewhere(dir, &["ls-files", "-z"]).unwrap_or_default();
