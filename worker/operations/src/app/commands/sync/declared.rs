@@ -77,6 +77,16 @@ impl DeclaredChange<'_> {
         }
     }
 
+    /// Removes a service, unless the owner has changed its `command`, which is in YAML.
+    fn remove(&mut self, service: &str, command: &str) -> Result<()> {
+        let present = yaml_edit::get(&self.compose.text, &["services", service, "command"]);
+        if present == yaml_edit::get(&format!("it: {command}"), &["it"]) {
+            return self.compose.remove_service(service);
+        }
+        self.conflicts.push(format!("services.{service}.command"));
+        Ok(())
+    }
+
     fn change_release(&mut self) -> Result<()> {
         let [old, new] = [self.old, self.new].map(|it| value_of(it.release.as_ref()));
         let has_job = self.compose.service("migrate").is_ok();
@@ -90,7 +100,7 @@ impl DeclaredChange<'_> {
             (None, Some(line)) => self
                 .compose
                 .set("migrate", "command", &migration::command(line)),
-            (Some(_), None) if has_job => self.compose.remove_service("migrate"),
+            (Some(line), None) if has_job => self.remove("migrate", &migration::command(line)),
             _ => self.change_key(
                 "migrate",
                 "command",
@@ -101,6 +111,7 @@ impl DeclaredChange<'_> {
 
     fn change_processes(&mut self, main: &str) -> Result<()> {
         let (old, new) = (&self.old.processes, &self.new.processes);
+        let own = self.services()?;
         for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
             let both = [old, new].map(|all| value_of(all.get(name)));
             match (both, self.compose.service(name).is_ok()) {
@@ -108,7 +119,15 @@ impl DeclaredChange<'_> {
                     let template = self.compose.service(main)?;
                     sibling::add(self.compose, Some(&template), name, command::lines(process))?;
                 }
-                ([Some(_), None], true) => self.compose.remove_service(name)?,
+                // The application must not command a service that the owner has added.
+                ([old, new], true) if !own.contains(name) => {
+                    if old != new {
+                        self.conflicts.push(format!("services.{name}"));
+                    }
+                }
+                ([Some(old), None], true) => {
+                    self.remove(name, &command::of_process(&old.command))?
+                }
                 ([Some(_), None], false) => {}
                 _ => {
                     let commands = both.map(|it| Some(command::of_process(&it?.command)));
