@@ -18,21 +18,13 @@ const PINS: [(&str, &str); 3] = [
 ];
 
 pub(super) fn toolchain(project: &Project<'_>) -> Result<Toolchain> {
-    let pin = project.first_of(&PINS);
+    // Before 1.21, go.mod names only the language's version, which each later compiler builds.
+    let pin = project
+        .first_of(&PINS)
+        .filter(|it| !is_match(r"\A1\.(1?\d|20)\z", &it.0));
     let version = version::choose(pin.as_ref(), &["1.25"])?;
     let module = project.text(r"go\.mod");
-    let name = find(
-        r#"^module +"?(?:\S*?/)??([\w.-]+)(?:/v\d+)?"?\s*$"#,
-        &module,
-    )
-    .unwrap_or_default();
-    let sources = project.all(r"([\w-]+/){0,2}[\w-]+\.go").into_iter();
-    let mains = sources.filter(|path| {
-        let text = || project.text(&regex::escape(path));
-        !path.starts_with("vendor/") && is_match(r"^package main\b(?s:.*)^func main\(", &text())
-    });
-    let programs = mains.map(|path| path.rsplit('/').nth(1).unwrap_or(&name));
-    let mut programs = Vec::from_iter(BTreeSet::from_iter(programs));
+    let (name, mut programs) = (module_name(project), programs(project));
     prefer(&mut programs, |it| *it == name);
     prefer(&mut programs, |it| has_word("api app server web", it));
     let needs_sources = project.has("vendor/modules.txt") || is_match(r"=> +\.", &module);
@@ -41,7 +33,7 @@ pub(super) fn toolchain(project: &Project<'_>) -> Result<Toolchain> {
         template: "go",
         summary: format!("Go {version}"),
         pinned_by: pin.map(|(_, file)| file),
-        start: match programs[..] {
+        start: match &programs[..] {
             [program] => Some(format!("bin/{program}")),
             _ => None,
         },
@@ -50,4 +42,21 @@ pub(super) fn toolchain(project: &Project<'_>) -> Result<Toolchain> {
             "manifests": if needs_sources { "" } else { &manifests },
         }),
     })
+}
+
+fn module_name(project: &Project<'_>) -> String {
+    let pattern = r#"^module +"?(?:\S*?/)??([\w.-]+)(?:/v\d+)?"?\s*$"#;
+    find(pattern, &project.text(r"go\.mod")).unwrap_or_default()
+}
+
+/// The names that the build gives the programs.
+pub(super) fn programs(project: &Project<'_>) -> Vec<String> {
+    let name = module_name(project);
+    let sources = project.all(r"([\w-]+/){0,2}[\w-]+\.go").into_iter();
+    let mains = sources.filter(|path| {
+        let text = || project.text(&regex::escape(path));
+        !path.starts_with("vendor/") && is_match(r"^package main\b(?s:.*)^func main\(", &text())
+    });
+    let programs = mains.map(|path| path.rsplit('/').nth(1).unwrap_or(&name).to_owned());
+    Vec::from_iter(BTreeSet::from_iter(programs))
 }

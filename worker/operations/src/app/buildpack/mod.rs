@@ -1,6 +1,7 @@
 //! Writes a Dockerfile for an application that has none. The files in `templates/` are the
 //! Dockerfiles; this code only finds the language, its version and its package manager.
 
+mod gaps;
 mod go;
 mod node;
 mod php;
@@ -18,6 +19,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::Value;
 use tera::{Context, Tera};
+use windlass_report::report::message::Text;
 
 use super::platform::Declaration;
 use super::words::{find, is_match};
@@ -113,6 +115,8 @@ pub(crate) struct WrittenDockerfile {
     pub(crate) text: String,
     pub(crate) summary: String,
     pub(crate) pinned_by: Option<String>,
+    /// Where the image differs from a buildpack's.
+    pub(crate) warnings: Vec<Text>,
 }
 
 /// Whether the file shows a language, so that `--file` can name it to ask for a written Dockerfile.
@@ -129,7 +133,8 @@ pub(crate) fn write(
 ) -> Result<WrittenDockerfile> {
     let project = Project::open(dir)?;
     let web = declaration.web.as_ref().map(|it| it.value.as_str());
-    let toolchain = match language(&project, declaration)? {
+    let language = language(&project, declaration)?;
+    let toolchain = match language {
         Language::Ruby => ruby::toolchain(&project)?,
         Language::Php => php::toolchain(&project, web)?,
         Language::Python => python::toolchain(&project, web)?,
@@ -157,6 +162,7 @@ pub(crate) fn write(
         text: render(toolchain.template, &values)?,
         summary: toolchain.summary,
         pinned_by: toolchain.pinned_by,
+        warnings: gaps::warnings(&project, language, declaration),
     })
 }
 

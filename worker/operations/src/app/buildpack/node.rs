@@ -18,6 +18,9 @@ const CODE_NAMES: [(&str, &str); 5] = [
 ];
 /// The tools whose build is a folder of static files.
 const STATIC_BUILD: &str = r"\b(vite|react-scripts|vue-cli-service|astro|parcel) build";
+const SERVER_LIBRARIES: [&str; 5] = ["@hapi/hapi", "express", "fastify", "hono", "koa"];
+/// Webpack before version 5 needs a digest that Node.js 17 removed. These packages bring it.
+const OLD_WEBPACK: &str = r#""(webpack|react-scripts|@vue/cli-service)":"[~^]?[1-4]\b|"(@rails/webpacker|laravel-mix)":"[~^]?[1-5]\b"#;
 
 #[derive(Serialize, Clone, Copy, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
@@ -51,24 +54,7 @@ impl NodeBuild {
     pub(super) fn of(project: &Project<'_>) -> Result<Self> {
         let package = project.json("package.json")?;
         let (manager, manager_version, is_locked) = manager(project, &package)?;
-        let engine = package["engines"]["node"]
-            .as_str()
-            .or_else(|| package["volta"]["node"].as_str());
-        let first_word = r"^\s*([^#\s]+)";
-        let mut pin = project
-            .first_of(&[
-                (".nvmrc", first_word),
-                (".node-version", first_word),
-                (".tool-versions", r"^node(?:js)? +(\S+)"),
-            ])
-            .or_else(|| Some((engine?.trim().to_owned(), "package.json".to_owned())));
-        if let Some((wanted, _)) = &mut pin
-            && let Some((_, number)) = CODE_NAMES
-                .iter()
-                .find(|it| wanted.eq_ignore_ascii_case(it.0))
-        {
-            (*number).clone_into(wanted);
-        }
+        let pin = pin(project, &package);
         let has_script = |name: &str| package["scripts"][name].is_string();
         let needs_sources = ["preinstall", "install", "postinstall", "prepare"]
             .into_iter()
@@ -80,7 +66,7 @@ impl NodeBuild {
             || is_match(r#""(file|link|portal):"#, &package.to_string());
         let manifests = r"package(-lock)?\.json|npm-shrinkwrap\.json|pnpm-lock\.yaml|yarn\.lock|\.npmrc|\.yarnrc(\.yml)?";
         Ok(Self {
-            version: version::choose(pin.as_ref(), &VERSIONS)?,
+            version: version::choose(pin.as_ref(), &versions(&package))?,
             runner: match manager {
                 Manager::Npm => "npm",
                 Manager::Pnpm => "pnpm",
@@ -126,6 +112,44 @@ impl NodeBuild {
     }
 }
 
+/// The version that the application asks for, and the file that does.
+fn pin(project: &Project<'_>, package: &Value) -> Option<(String, String)> {
+    let engine = package["engines"]["node"]
+        .as_str()
+        .or_else(|| package["volta"]["node"].as_str());
+    let first_word = r"^\s*([^#\s]+)";
+    let mut pin = project
+        .first_of(&[
+            (".nvmrc", first_word),
+            (".node-version", first_word),
+            (".tool-versions", r"^node(?:js)? +(\S+)"),
+        ])
+        .or_else(|| Some((engine?.trim().to_owned(), "package.json".to_owned())));
+    if let Some((wanted, _)) = &mut pin
+        && let Some((_, number)) = CODE_NAMES
+            .iter()
+            .find(|it| wanted.eq_ignore_ascii_case(it.0))
+    {
+        (*number).clone_into(wanted);
+    }
+    pin
+}
+
+/// The tags to try, the default first.
+fn versions(package: &Value) -> Vec<&'static str> {
+    let needs_old = is_match(OLD_WEBPACK, &package.to_string());
+    needs_old
+        .then_some("16")
+        .into_iter()
+        .chain(VERSIONS)
+        .collect()
+}
+
+fn has_server_library(package: &Value) -> bool {
+    let mut names = SERVER_LIBRARIES.iter();
+    names.any(|name| package["dependencies"].get(name).is_some())
+}
+
 /// The package manager, its version, and whether it has a lock file.
 fn manager(project: &Project<'_>, package: &Value) -> Result<(Manager, String, bool)> {
     let named = package["packageManager"].as_str().unwrap_or_default();
@@ -168,8 +192,12 @@ fn manager(project: &Project<'_>, package: &Value) -> Result<(Manager, String, b
 }
 
 pub(super) fn is_runnable(project: &Project<'_>) -> bool {
-    let scripts = &project.json("package.json").unwrap_or_default()["scripts"];
-    scripts["start"].is_string() || scripts["build"].is_string() || project.has("server.js")
+    let package = project.json("package.json").unwrap_or_default();
+    let scripts = &package["scripts"];
+    has_server_library(&package)
+        || scripts["start"].is_string()
+        || scripts["build"].is_string()
+        || project.has("server.js")
 }
 
 pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Toolchain> {
@@ -178,7 +206,7 @@ pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Tool
     let has_server = is_match(
         r#""(@sveltejs/kit|@astrojs/node|@remix-run/\w+|@react-router/node|@tanstack/\w+-start)""#,
         &package.to_string(),
-    );
+    ) || script("start").is_empty() && has_server_library(&package);
     let only_develops = is_match(
         r"\A(|vite( .*)?|(react-scripts|vue-cli-service|astro|parcel) .*)\z",
         script("start"),

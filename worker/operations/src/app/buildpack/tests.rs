@@ -185,6 +185,33 @@ fn another_language_gets_node_only_for_its_assets() {
 }
 
 #[test]
+fn an_old_webpack_gets_an_old_node_unless_one_is_pinned() {
+    let package = (
+        "package.json",
+        r#"{ "scripts": { "build": "react-scripts build" }, "dependencies": { "react-scripts": "^4.0.3" } }"#,
+    );
+    assert_written(&[package], &["node:16 "]);
+    assert_written(&[package, (".nvmrc", "20")], &["node:20 "]);
+}
+
+#[test]
+fn a_server_beside_its_pages_is_no_static_site() {
+    for scripts in ["{}", r#"{ "build": "vite build" }"#] {
+        let package = format!(
+            r#"{{ "main": "app.js", "scripts": {scripts}, "dependencies": {{ "express": "5" }} }}"#
+        );
+        assert_written(
+            &[
+                ("package.json", &package),
+                ("app.js", ""),
+                ("public/index.html", ""),
+            ],
+            &[r#"["node", "app.js"]"#],
+        );
+    }
+}
+
+#[test]
 fn go_starts_the_program_that_is_named_like_a_server() {
     let (module, main) = (
         ("go.mod", "module example.org/shop/v2\ngo 1.23.4"),
@@ -201,5 +228,9 @@ fn go_starts_the_program_that_is_named_like_a_server() {
             ("cmd/api/main.go", main),
         ],
         &["bin/api"],
+    );
+    assert_written(
+        &[("go.mod", "module shop\ngo 1.12"), ("main.go", main)],
+        &["golang:1.25 "],
     );
 }

@@ -13,8 +13,11 @@ use crate::app::words::is_match;
 
 const MOST_PROCESSES: usize = 40;
 /// Procfiles also name commands that are run manually or on a laptop, which Heroku never starts.
-const MANUAL_NAME: &str = r"\A(assets|bash|build|console|css|db|dev|init|js|migrate|migrations?|postdeploy|postgres(ql)?|rake|redis|seed|setup|shell|tailwind|tests?|vite|watch|webpack(er)?)\z";
-const MANUAL_COMMAND: &str = r"\b(rails (c|console)|manage\.py shell\w*|tinker)\b|[: -]watch\b|dev-server|\A(redis-server|mailcatcher|mailhog)\b|\A[^&;]*\b(db:\w+|migrate|seed|loaddata)\b[^&;]*\z";
+const MANUAL_NAME: &str = r"\A(assets|bash|build|console|css|db|dev|js|migrations?|(post|pre)-?deploy|postgres(ql)?|rake|redis|shell|tailwind|tests?|vite|watch|webpack(er)?|(db-?)?(create|downgrade|drop|init|migrate|reset|rollback|seed|setup|upgrade)(-?db)?)\z";
+const MANUAL_COMMAND: &str = r"\b(rails (c|console)|manage\.py shell\w*|tinker)\b|([: ]|--)watch(\z|[ :=])|dev-server|\A(redis-server|mailcatcher|mailhog)\b|\A[^&;]*\b(db:\w+|migrate|seed|loaddata)\b[^&;]*\z";
+/// The programs that work off a queue, whatever their queues are called.
+const QUEUE_COMMAND: &str = r"\b(celery\b.* (beat|worker)|dramatiq|good_job|horizon|jobs:work|messenger:consume|qcluster|queue:(listen|work)|resque:\w+|rq ?worker|run_huey|schedule:work|sidekiq|solid_queue:start)\b";
+const WORKER_NAME: &str = "beat|bot|clock|consumer|cron|jobs|listener|queue|scheduler|worker";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Declared<T> {
@@ -83,7 +86,7 @@ impl Declaration {
 
     pub(super) fn add_worker(&mut self, file: &'static str, name: &str, command: &str) {
         let service = label(name).map(|it| it.to_string());
-        let is_manual = is_match(MANUAL_COMMAND, command);
+        let is_manual = is_match(MANUAL_COMMAND, command) && !is_match(QUEUE_COMMAND, command);
         match service.filter(|it| !is_manual && !is_match(MANUAL_NAME, it)) {
             Some(service) if service != "web" && !self.processes.contains_key(&service) => {
                 let value = Process {
@@ -94,6 +97,30 @@ impl Declaration {
             }
             Some(_) => self.omit(Omission::ReplacedProcess, file, name),
             None => self.omit(Omission::ManualProcess, file, name),
+        }
+    }
+
+    /// The processes of a Procfile that nothing shows to be background workers. Heroku and Dokku
+    /// start only those that are scaled, and no file tells which.
+    pub(crate) fn doubtful_workers(&self) -> Vec<&String> {
+        let doubtful = self.processes.iter().filter(|(name, it)| {
+            it.file == super::PROCFILE
+                && !is_match(WORKER_NAME, name)
+                && !is_match(QUEUE_COMMAND, &it.value.command)
+        });
+        doubtful.map(|(name, _)| name).collect()
+    }
+
+    /// app.json has the values for a new application, often a review application's. One that the
+    /// running application lacks would change its behaviour.
+    pub(crate) fn omit_unexported(&mut self, exported: &export::Variables) {
+        let unused = self.variables.extract_if(.., |name, it| {
+            it.file == super::APP_JSON
+                && matches!(it.value, DeclaredValue::Text(_))
+                && !exported.contains_key(name)
+        });
+        for (name, declared) in Vec::from_iter(unused) {
+            self.omit(Omission::Unexported, declared.file, name);
         }
     }
 

@@ -16,7 +16,7 @@ const OWN: &str = r"\A(DOKKU_\w+|FLY_(ALLOC_ID|APP_NAME|IMAGE_REF|MACHINE_\w+|PR
 const OF_MACHINE: &str =
     r"\A(PORT|PRIMARY_REGION|BUILDPACK_URL|NO_VHOST|CURL_(CONNECT_)?TIMEOUT)\z";
 /// What `printenv` shows of the old image and of the shell.
-const OF_IMAGE: &str = r"\A(_|BUNDLE_\w+|GEM_\w+|GPG_KEYS?|HOME|HOSTNAME|LD_PRELOAD|LOGNAME|OLDPWD|PATH|PHP(IZE)?_\w+|PWD|SHELL|SHLVL|SSH_\w+|TERM|USER|VIRTUAL_ENV|(GOLANG|NODE|PYTHON\w*|RUBY|YARN)_(VERSION|MAJOR|SHA256|DOWNLOAD_\w+))\z";
+const OF_IMAGE: &str = r"\A(_|BUNDLE_\w+|GEM_\w+|GPG_KEYS?|HOME|HOSTNAME|LD_PRELOAD|LOGNAME|OLDPWD|PATH|PHP(IZE)?_\w+|PWD|SHELL|SHLVL|SSH_(AUTH_SOCK|CLIENT|CONNECTION|DNS|LISTEN|TTY)|TERM|USER|VIRTUAL_ENV|(GOLANG|NODE|PYTHON\w*|RUBY|YARN)_(VERSION|MAJOR|SHA256|DOWNLOAD_\w+))\z";
 /// The servers that end with the old application.
 const OLD_HOST: &str = r"\A(dokku-[\w-]+|ec2-[\d-]+\.[\w.-]*compute[\w.-]*\.amazonaws\.com|[\w.-]+\.(flycast|internal|flympg\.net|cleardb\.(com|net)|redistogo\.com)|fly-[\w-]+\.upstash\.io)\z";
 /// Heroku's databases in RDS differ from an owner's by their generated names.
@@ -211,6 +211,9 @@ mod tests {
             values.retain(|name, _| !is_own(name));
             assert_eq!(values, expected);
         }
+        let printed = "SSH_TTY=/dev/pts/0\nSSH_KEY=k\nFLY_MACHINE_ID=1\n";
+        let values = parse_evident("", printed).unwrap().unwrap();
+        assert!(values.contains_key("SSH_KEY") && !values.contains_key("SSH_TTY"));
         for text in ["A=\"${B}\"", "A=$B", r"A='a\b'", "A=\"a", "A = b", "A='a'b"] {
             assert_eq!(parse_quoted(text), None, "{text}");
         }

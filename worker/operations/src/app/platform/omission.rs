@@ -18,6 +18,7 @@ pub(crate) enum Omission {
     Statics,
     Port,
     Files,
+    Unexported,
     NoGuess,
     /// A setting of the platform's machines, proxy or catalogue.
     Setting,
@@ -52,6 +53,9 @@ impl Omission {
             }
             Self::Files => {
                 "Mount these files as `configs` or `secrets`: see `windlass help compose`."
+            }
+            Self::Unexported => {
+                "The exported variables show that the old application runs without them. To set one, use `windlass app env`."
             }
             Self::NoGuess => "The reason is --no-guess.",
             Self::Setting => return None,

@@ -15,7 +15,7 @@ use super::project_service::ProjectService;
 use super::variables::{ValueOrigin, ValueReview};
 use super::{AppProject, AppProposal, ClusterTraits, database, migration, services, settings};
 use crate::app::compose::file::literal;
-use crate::app::compose::secrets::{FOR_BROWSERS, shown};
+use crate::app::compose::secrets::{FOR_BROWSERS, is_secret, shown};
 use crate::app::description::DescribedRedis;
 use crate::app::options::{AppRedis, DatabaseOption};
 use crate::app::platform::export::{self, Variables};
@@ -23,6 +23,9 @@ use crate::app::platform::{Declaration, DeclaredValue, FLY_TOML, PROCFILE, Serve
 use crate::app::source::given::{AppRecipe, AppSource};
 use crate::app::source::locate::DEVELOPMENT;
 use crate::app::words::is_match;
+
+/// The variables in which add-ons give their addresses.
+const OF_ADDON: &str = r"\A(BONSAI|CLEARDB|CLOUDAMQP|JAWSDB|MEMCACHIER|OPENREDIS|REDISCLOUD|REDISTOGO)\w*_(SERVERS|URL)\z";
 
 fn texts(declaration: &Declaration) -> Variables {
     let all = declaration.variables.iter();
@@ -35,7 +38,7 @@ fn texts(declaration: &Declaration) -> Variables {
 
 /// Adds the database and Redis that the old application has. Returns the variables for their addresses.
 pub(super) fn add_servers(
-    source: &AppSource,
+    source: &mut AppSource,
     cluster: &ClusterTraits,
     proposal: &mut AppProposal,
 ) -> Result<BTreeMap<String, WantedServer>> {
@@ -171,6 +174,47 @@ pub(super) fn apply(
         project
             .given
             .insert("REDIS_URL".to_owned(), UNKNOWN.to_owned());
+    }
+}
+
+/// Warns of what the platform's files leave open. It runs once all servers have their variables.
+pub(super) fn warn_of_gaps(
+    source: &AppSource,
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
+) {
+    let declaration = &source.declaration;
+    for name in declaration.doubtful_workers() {
+        let words = "The process {} will always run, and restart when it ends. If it is only run manually, delete its service from the stack before you push.";
+        proposal.warn(words, [name]);
+    }
+    let commands = declaration.web.iter().chain(&declaration.release);
+    let workers = declaration.processes.values();
+    let commands = (commands.map(|it| (it.file, &it.value)))
+        .chain(workers.map(|it| (it.file, &it.value.command)));
+    let open = commands.filter(|(_, line)| {
+        let mut words = line.split_whitespace();
+        words.any(|word| !word.contains('$') && is_secret("", word))
+    });
+    for file in BTreeSet::from_iter(open.map(|(file, _)| file)) {
+        let words = "A command in {} has a password, which the stack now has unencrypted. Before you push, move it into a variable, and add the application again with --secret.";
+        proposal.warn(words, [file]);
+    }
+    for warning in source.written.iter().flat_map(|it| &it.warnings) {
+        proposal.warnings.push(warning.clone());
+    }
+    if declaration.files.is_empty() {
+        return;
+    }
+    for (name, file) in settings::read(project, application) {
+        let is_set =
+            project.given.contains_key(&name) || proposal.app.variables.contains_key(&name);
+        // An export shows which add-ons the application really has.
+        if is_match(OF_ADDON, &name) && !is_set && proposal.exported.is_none() {
+            let words = "{} reads {}, an add-on's address, which nothing sets. Add the application again with its exported variables: see `windlass help heroku`.";
+            proposal.warn(words, [&file, &name]);
+        }
     }
 }
 

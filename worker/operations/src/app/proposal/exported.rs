@@ -29,12 +29,16 @@ pub(super) struct WantedServer {
 /// Sets the proposal's `exported`, unless `--env-file` is an ordinary env file. Returns the
 /// variables that had the address of one of the platform's servers.
 pub(super) fn read(
-    source: &AppSource,
+    source: &mut AppSource,
     proposal: &mut AppProposal,
 ) -> Result<BTreeMap<String, WantedServer>> {
     let Some(mut values) = parsed(source, proposal)? else {
         return Ok(BTreeMap::new());
     };
+    // A file of the owner's own may have only the secrets.
+    if export::is_from_platform(&values) {
+        source.declaration.omit_unexported(&values);
+    }
     let file = "--env-file";
     let servers = take_old_servers(&mut values, file, proposal);
     let own = values.extract_if(.., |name, _| export::is_own(name));

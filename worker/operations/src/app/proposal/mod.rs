@@ -86,6 +86,7 @@ pub(super) fn make(
         left_behind::warn_of_idle_queue(&project, &application, proposal);
         left_behind::warn_of_development_image(&application, proposal);
     }
+    declared::warn_of_gaps(source, &project, &application, proposal);
     left_behind::report(source, &project, &application, proposal);
     let of_variables = doubts::warnings(&proposal.doubts, |name| proposal.target_for(name));
     proposal.warnings.extend(of_variables);
