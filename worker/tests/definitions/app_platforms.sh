@@ -214,3 +214,66 @@ platform_without_a_template_is_refused() {
     touch shop/Main.hs
     refused 'Main.hs shows that this is more than a static site' add shop
 }
+
+platform_reads_no_file_outside_the_repository() {
+    framework express
+    echo 'token: hunter' >private
+    ln -s "$PWD/private" shop/Procfile
+    commit shop
+    refused 'Procfile leads out of the repository' add shop
+    echo 'worker: node mail.js' | put shop/deploy/Procfile
+    ln -sf deploy/Procfile shop/Procfile
+    echo hunter >private
+    ln -s "$PWD/private" shop/.nvmrc
+    commit shop
+    add shop
+    compose 'node mail.js'
+}
+
+platform_names_what_its_files_leave_open() {
+    framework django
+    printf '%s\n' 'upgrade: python tables.py' 'moves: celery -A notes worker -Q migrate' \
+        'prices: API_TOKEN=a81b2c93d4e5 python price-watch.py' >>shop/Procfile
+    echo 'CACHE = os.environ.get("REDISCLOUD_URL")' >>shop/notes/settings.py
+    echo punkt >shop/nltk.txt
+    echo '{ "env": { "LOAD_SAMPLES": "true", "TITLE": "Review" } }' >shop/app.json
+    commit shop
+    add shop
+    compose '-Q migrate' price-watch.py LOAD_SAMPLES
+    lacks tables.py
+    for text in 'process prices will always run' 'A command in Procfile has a password' 'reads REDISCLOUD_URL' 'uses nltk.txt'; do said "$text"; done
+    unsaid 'process moves will'
+    again
+    echo '{ "TITLE": "Shop", "DOKKU_PROXY_PORT": "80" }' >dokku.json
+    add shop --env-file dokku.json
+    compose 'TITLE: Shop'
+    lacks LOAD_SAMPLES
+    said 'app.json: LOAD_SAMPLES. The exported'
+    again
+    rm -rf shop
+    framework go
+    echo 'web: go run main.go' >shop/Procfile
+    commit shop
+    add shop
+    said 'A process runs go, which'
+    again
+    rm -rf shop
+    framework static
+    touch shop/app.py
+    refused 'app.py shows that this is more than a static site' add shop
+}
+
+platform_sync_keeps_the_owners_services() {
+    framework django
+    echo 'clock: python clock.py' >>shop/Procfile
+    commit shop
+    add shop
+    sed -i 's/python clock.py/python mine.py/; s/^services:/&\n  search:\n    image: "search:1"/' cluster/stacks/shop/compose.yaml
+    commit cluster
+    sed -i 's/^clock:.*/search: python other.py/' shop/Procfile
+    commit shop
+    windlass app sync shop main --yes
+    compose 'python mine.py'
+    lacks other.py
+    said services.search
+}
