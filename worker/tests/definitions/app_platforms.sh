@@ -155,6 +155,19 @@ platform_syncs_changed_declarations() {
     unsaid 'app sync'
 }
 
+platform_keeps_new_workers_stopped_and_builds_with_public_variables() {
+    framework django
+    add shop --stop-workers --env GATSBY_TITLE=Shop
+    compose 'ARG GATSBY_TITLE'
+    echo 'mail: python mail.py' >>shop/Procfile
+    echo '{ "env": { "SALT": { "generator": "secret" } } }' >shop/app.json
+    commit shop
+    windlass app sync shop main --yes
+    [ "$(grep -c x-stopped cluster/stacks/shop/compose.yaml)" = 2 ]
+    said 'windlass app env shop --secret SALT'
+    SALT=pepper windlass app env shop --secret SALT
+}
+
 platform_is_followed_without_a_dockerfile() {
     framework django
     add "file://$PWD/shop" --follow

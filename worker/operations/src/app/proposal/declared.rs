@@ -24,6 +24,9 @@ use crate::app::source::given::{AppRecipe, AppSource};
 use crate::app::source::locate::DEVELOPMENT;
 use crate::app::words::is_match;
 
+/// Further variables that builds read. Other programs have such names too, so they may be secret.
+const FOR_BUILDS: &str = "^(GATSBY_|MIX_|PUBLIC_|NODE_OPTIONS$)";
+
 /// The variables in which add-ons give their addresses.
 const OF_ADDON: &str = r"\A(BONSAI|CLEARDB|CLOUDAMQP|JAWSDB|MEMCACHIER|OPENREDIS|REDISCLOUD|REDISTOGO)\w*_(SERVERS|URL)\z";
 
@@ -87,7 +90,7 @@ pub(super) fn add_arguments(source: &mut AppSource, proposal: &mut AppProposal) 
             .into_keys()
             .chain(texts(declaration).into_keys()),
     );
-    names.retain(|name| is_match(FOR_BROWSERS, name));
+    names.retain(|name| is_match(FOR_BROWSERS, name) || is_match(FOR_BUILDS, name));
     names.extend(declaration.build_arguments.keys().cloned());
     names.extend(
         proposal

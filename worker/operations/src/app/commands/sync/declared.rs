@@ -112,12 +112,21 @@ impl DeclaredChange<'_> {
     fn change_processes(&mut self, main: &str) -> Result<()> {
         let (old, new) = (&self.old.processes, &self.new.processes);
         let own = self.services()?;
+        // During a move, a new worker must not repeat production's work either.
+        let mut present = old
+            .keys()
+            .filter_map(|it| self.compose.service(it).ok())
+            .peekable();
+        let are_stopped = present.peek().is_some()
+            && present.all(|keys| keys.get("x-stopped").and_then(|it| it.text()) == Some("true"));
         for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
             let both = [old, new].map(|all| value_of(all.get(name)));
             match (both, self.compose.service(name).is_ok()) {
                 ([None, Some(process)], false) => {
                     let template = self.compose.service(main)?;
-                    sibling::add(self.compose, Some(&template), name, command::lines(process))?;
+                    let mut lines = command::lines(process);
+                    lines.extend(are_stopped.then(|| "x-stopped: true".to_owned()));
+                    sibling::add(self.compose, Some(&template), name, lines)?;
                 }
                 // The application must not command a service that the owner has added.
                 ([old, new], true) if !own.contains(name) => {
@@ -159,10 +168,7 @@ impl DeclaredChange<'_> {
                 }
                 Some(DeclaredValue::Text(text)) if present == Some(&literal(text)) => {}
                 None if is_unedited => changes.push((name, None)),
-                Some(DeclaredValue::Generated) if present.is_none() => {
-                    self.advise_to("env", &format!("--generate {name}"))
-                }
-                Some(DeclaredValue::Required) if present.is_none() => {
+                Some(DeclaredValue::Generated | DeclaredValue::Required) if present.is_none() => {
                     self.advise_to("env", &format!("--secret {name}"))
                 }
                 Some(DeclaredValue::Generated | DeclaredValue::Required) => {}
