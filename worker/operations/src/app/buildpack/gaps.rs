@@ -2,8 +2,9 @@
 
 use windlass_report::report::message::Text;
 
+use super::go;
 use super::project::Project;
-use super::{Language, go};
+use super::toolchain::Language;
 use crate::app::platform::Declaration;
 use crate::app::words::find;
 

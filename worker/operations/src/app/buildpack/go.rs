@@ -7,7 +7,8 @@ use serde_json::json;
 use windlass_model::collect::prefer;
 
 use super::project::Project;
-use super::{Toolchain, version};
+use super::toolchain::Toolchain;
+use super::version;
 use crate::app::words::{find, has_word, is_match};
 
 /// The latest release of a minor version builds all modules for it.

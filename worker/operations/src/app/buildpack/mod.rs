@@ -11,6 +11,7 @@ mod ruby;
 mod static_site;
 #[cfg(test)]
 mod tests;
+mod toolchain;
 mod version;
 
 use std::collections::BTreeSet;
@@ -24,6 +25,7 @@ use windlass_report::report::message::Text;
 use super::platform::Declaration;
 use super::words::{find, is_match};
 use project::Project;
+use toolchain::Language;
 
 const TEMPLATES: [(&str, &str); 11] = [
     ("arguments", include_str!("templates/arguments.tera")),
@@ -50,16 +52,6 @@ const UNSUPPORTED: [(&str, &str); 6] = [
     (r"[^/]+\.[cf]sproj", ".NET"),
     (r"deno\.jsonc?", "Deno"),
 ];
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Language {
-    Ruby,
-    Php,
-    Python,
-    Go,
-    Node,
-    Static,
-}
 
 /// Each language with the files that show it, its buildpack, and the programs of its web process.
 /// Node.js comes late, because it also builds the others' assets.
@@ -96,19 +88,6 @@ const LANGUAGES: [(Language, &str, &str, &str); 6] = [
         "nginx",
     ),
 ];
-
-/// What a language's module has found.
-struct Toolchain {
-    template: &'static str,
-    /// The language, its version and its package manager, in words.
-    summary: String,
-    /// The file that pins the version.
-    pinned_by: Option<String>,
-    /// The command for an application that declares none.
-    start: Option<String>,
-    /// The template's own variables.
-    values: Value,
-}
 
 #[derive(Debug, Clone)]
 pub(crate) struct WrittenDockerfile {

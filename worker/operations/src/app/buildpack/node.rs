@@ -5,7 +5,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::project::Project;
-use super::{Toolchain, version};
+use super::toolchain::Toolchain;
+use super::version;
 use crate::app::words::{find, is_match};
 
 const VERSIONS: [&str; 10] = ["24", "22", "20", "18", "16", "14", "12", "26", "25", "23"];

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::node::NodeBuild;
 use super::project::Project;
-use super::{Toolchain, version};
+use super::toolchain::Toolchain;
+use super::version;
 use crate::app::words::{find, is_match};
 
 const VERSIONS: [&str; 7] = ["8.4", "8.3", "8.2", "8.1", "8.0", "7.4", "8.5"];

@@ -5,7 +5,8 @@ use serde_json::json;
 
 use super::node::NodeBuild;
 use super::project::{Project, placeholders};
-use super::{Toolchain, version};
+use super::toolchain::Toolchain;
+use super::version;
 use crate::app::words::{find, is_match};
 
 const VERSIONS: [&str; 7] = ["3.13", "3.12", "3.11", "3.10", "3.9", "3.8", "3.14"];

@@ -5,7 +5,8 @@ use serde_json::json;
 
 use super::node::NodeBuild;
 use super::project::{Project, placeholders};
-use super::{Toolchain, version};
+use super::toolchain::Toolchain;
+use super::version;
 use crate::app::words::is_match;
 
 const VERSIONS: [&str; 7] = ["3.4", "3.3", "3.2", "3.1", "3.0", "2.7", "4.0"];

@@ -3,8 +3,8 @@
 use anyhow::{Result, bail, ensure};
 use serde_json::json;
 
-use super::Toolchain;
 use super::project::Project;
+use super::toolchain::Toolchain;
 
 const FOLDERS: [&str; 7] = ["public", "dist", "www", "html", "site", ".", "docs"];
 const GENERATORS: &str = r"hugo\.(toml|ya?ml)|_config\.yml";

@@ -6,6 +6,8 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 use windlass_model::collect::prefer;
 
+use super::file_names::FLY_TOML;
+use super::server_kind::ServerKind;
 use super::{Omission, export};
 use crate::app::names::label;
 use crate::app::options::AppVolume;
@@ -38,13 +40,6 @@ pub(crate) enum DeclaredValue {
     Generated,
     /// The owner must give it.
     Required,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ServerKind {
-    Postgres,
-    MySql,
-    Redis,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -136,7 +131,7 @@ impl Declaration {
         let all = (release.into_iter())
             .chain(variables.map(|(name, it)| (it.file, name)))
             .chain(servers.map(|(name, it)| (it.file, name)))
-            .chain(mounts.map(|it| (super::FLY_TOML, it.path)));
+            .chain(mounts.map(|it| (FLY_TOML, it.path)));
         for (file, what) in all {
             self.omit(Omission::NoGuess, file, what);
         }
@@ -144,7 +139,7 @@ impl Declaration {
 
     /// Leaves out a web process that the application's own image cannot have been started with.
     pub(crate) fn fit_to_own_image(&mut self) {
-        let is_on_fly = self.files.contains(&super::FLY_TOML);
+        let is_on_fly = self.files.contains(&FLY_TOML);
         let is_unused = |web: &mut Declared<String>| {
             is_on_fly && web.file == super::PROCFILE || web.value.contains("heroku-php-")
         };
@@ -156,7 +151,7 @@ impl Declaration {
     /// Fly sets no `PORT`, so that of fly.toml is the application's own.
     pub(super) fn omit_platform_variables(&mut self) {
         let own = self.variables.extract_if(.., |name, it| {
-            export::is_own(name) && (name != "PORT" || it.file != super::FLY_TOML)
+            export::is_own(name) && (name != "PORT" || it.file != FLY_TOML)
         });
         for (name, declared) in Vec::from_iter(own) {
             self.omit(Omission::Setting, declared.file, name);

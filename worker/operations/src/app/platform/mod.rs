@@ -4,9 +4,11 @@ mod app_json;
 pub(super) mod command;
 mod declaration;
 pub(super) mod export;
+mod file_names;
 mod fly;
 mod omission;
 mod procfile;
+mod server_kind;
 pub(super) mod unread;
 
 use std::path::Path;
@@ -14,12 +16,11 @@ use std::path::Path;
 use anyhow::{Result, ensure};
 
 use super::source::folder::{leads_outside, read_text};
-pub(super) use declaration::{Declaration, Declared, DeclaredValue, Process, ServerKind};
+pub(super) use declaration::{Declaration, Declared, DeclaredValue, Process};
+pub(super) use file_names::{APP_JSON, FLY_TOML, PROCFILE};
 use omission::Omission;
+pub(super) use server_kind::ServerKind;
 
-pub(super) const PROCFILE: &str = "Procfile";
-pub(super) const APP_JSON: &str = "app.json";
-pub(super) const FLY_TOML: &str = "fly.toml";
 /// The files that are read. A later one overrides an earlier one.
 pub(super) const FILES: [&str; 3] = [PROCFILE, APP_JSON, FLY_TOML];
 

@@ -6,6 +6,7 @@ mod difference;
 mod gains;
 mod intake;
 mod platform;
+mod takeover;
 mod upstream;
 
 use std::collections::BTreeSet;
@@ -20,24 +21,13 @@ use super::delivery::{AppEdit, existing};
 use crate::app::compose::document;
 use crate::app::compose::secrets::StackSecrets;
 use crate::app::compose::stack_files::ReleasedStack;
-use crate::app::source::copy::FolderCopy;
 use crate::app::source::without_compose::FOLDER_KEY;
 use crate::app::source::{provenance, stored};
 use crate::setup::change::RepoChange;
 use crate::setup::placement;
 use intake::FileIntake;
+use takeover::Takeover;
 use upstream::UpstreamFile;
-
-/// What has been merged into the stack's Compose file.
-struct Takeover {
-    secrets: StackSecrets,
-    /// The new secrets whose values the application's Git has.
-    published: BTreeSet<String>,
-    copy: FolderCopy,
-    /// The keys that have changed on both sides.
-    conflicts: Vec<String>,
-    warnings: Vec<Text>,
-}
 
 pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bool) -> Result<()> {
     let session = edit.session;

@@ -7,7 +7,8 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 
 use super::declared::DeclaredChange;
-use super::{Takeover, upstream};
+use super::takeover::Takeover;
+use super::upstream;
 use crate::app::buildpack;
 use crate::app::commands::delivery::AppEdit;
 use crate::app::compose::file::{ComposeFile, block, literal};
