@@ -79,6 +79,8 @@ shut_down() {
 prepare_postgresql() {
     [ ! -e /root/frames.json ] || (cd / && python3 /root/frames.py restore)
     PYTHONPATH=/usr/local/lib/windlass python3 -B /root/programs.py
+    # The recording is older than `keep`, so a timer could delete the logs that the store has yet to pull.
+    [ ! -d /var/backups/windlass-postgresql ] || find /var/backups/windlass-postgresql -path '*/archive/*' -type f -exec touch {} +
 }
 
 boot() {
