@@ -3,7 +3,7 @@
 use windlass_report::report::message::Text;
 
 use super::go;
-use super::project::Project;
+use super::project::ProjectDir;
 use super::toolchain::Language;
 use crate::app::platform::Declaration;
 use crate::app::words::find;
@@ -16,7 +16,7 @@ const SCRIPTS: [(&str, &str); 2] = [
 ];
 
 pub(super) fn warnings(
-    project: &Project<'_>,
+    project: &ProjectDir<'_>,
     language: Language,
     declaration: &Declaration,
 ) -> Vec<Text> {
@@ -36,7 +36,7 @@ pub(super) fn warnings(
     all
 }
 
-fn missing_programs(project: &Project<'_>, declaration: &Declaration) -> Vec<String> {
+fn missing_programs(project: &ProjectDir<'_>, declaration: &Declaration) -> Vec<String> {
     let built = go::programs(project);
     let lines = declaration.web.iter().chain(&declaration.release);
     let workers = declaration.processes.values().map(|it| &it.value.command);

@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde_json::json;
 use windlass_model::collect::prefer;
 
-use super::project::Project;
+use super::project::ProjectDir;
 use super::toolchain::Toolchain;
 use super::version;
 use crate::app::words::{find, has_word, is_match};
@@ -18,7 +18,7 @@ const PINS: [(&str, &str); 3] = [
     ("go.mod", r"^go (\d+\.\d+)"),
 ];
 
-pub(super) fn toolchain(project: &Project<'_>) -> Result<Toolchain> {
+pub(super) fn toolchain(project: &ProjectDir<'_>) -> Result<Toolchain> {
     // Before 1.21, go.mod names only the language's version, which each later compiler builds.
     let pin = project
         .first_of(&PINS)
@@ -45,13 +45,13 @@ pub(super) fn toolchain(project: &Project<'_>) -> Result<Toolchain> {
     })
 }
 
-fn module_name(project: &Project<'_>) -> String {
+fn module_name(project: &ProjectDir<'_>) -> String {
     let pattern = r#"^module +"?(?:\S*?/)??([\w.-]+)(?:/v\d+)?"?\s*$"#;
     find(pattern, &project.text(r"go\.mod")).unwrap_or_default()
 }
 
 /// The names that the build gives the programs.
-pub(super) fn programs(project: &Project<'_>) -> Vec<String> {
+pub(super) fn programs(project: &ProjectDir<'_>) -> Vec<String> {
     let name = module_name(project);
     let sources = project.all(r"([\w-]+/){0,2}[\w-]+\.go").into_iter();
     let mains = sources.filter(|path| {

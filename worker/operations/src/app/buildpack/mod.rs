@@ -24,7 +24,7 @@ use windlass_report::report::message::Text;
 
 use super::platform::Declaration;
 use super::words::{find, is_match};
-use project::Project;
+use project::ProjectDir;
 use toolchain::Language;
 
 const TEMPLATES: [(&str, &str); 11] = [
@@ -110,7 +110,7 @@ pub(crate) fn write(
     declaration: &Declaration,
     arguments: &BTreeSet<String>,
 ) -> Result<WrittenDockerfile> {
-    let project = Project::open(dir)?;
+    let project = ProjectDir::open(dir)?;
     let web = declaration.web.as_ref().map(|it| it.value.as_str());
     let language = language(&project, declaration)?;
     let toolchain = match language {
@@ -153,7 +153,7 @@ pub(crate) fn web_command(line: &str) -> String {
     }
 }
 
-fn language(project: &Project<'_>, declaration: &Declaration) -> Result<Language> {
+fn language(project: &ProjectDir<'_>, declaration: &Declaration) -> Result<Language> {
     let present = Vec::from_iter(LANGUAGES.iter().filter(|it| project.find(it.1).is_some()));
     let web = declaration.web.as_ref().map_or("", |it| it.value.as_str());
     let runs = |programs: &str| is_match(&format!(r"(\A|[ /-])({programs})(\z|[ -])"), web);

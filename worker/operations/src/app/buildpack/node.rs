@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::project::Project;
+use super::project::ProjectDir;
 use super::toolchain::Toolchain;
 use super::version;
 use crate::app::words::{find, is_match};
@@ -52,7 +52,7 @@ pub(super) struct NodeBuild {
 }
 
 impl NodeBuild {
-    pub(super) fn of(project: &Project<'_>) -> Result<Self> {
+    pub(super) fn of(project: &ProjectDir<'_>) -> Result<Self> {
         let package = project.json("package.json")?;
         let (manager, manager_version, is_locked) = manager(project, &package)?;
         let pin = pin(project, &package);
@@ -93,7 +93,7 @@ impl NodeBuild {
     }
 
     /// The build of another language's assets, if package.json has one.
-    pub(super) fn for_assets(project: &Project<'_>) -> Result<Option<Self>> {
+    pub(super) fn for_assets(project: &ProjectDir<'_>) -> Result<Option<Self>> {
         let scripts = &project.json("package.json")?["scripts"];
         let has_build = ["heroku-postbuild", "build", "production"]
             .iter()
@@ -114,7 +114,7 @@ impl NodeBuild {
 }
 
 /// The version that the application asks for, and the file that does.
-fn pin(project: &Project<'_>, package: &Value) -> Option<(String, String)> {
+fn pin(project: &ProjectDir<'_>, package: &Value) -> Option<(String, String)> {
     let engine = package["engines"]["node"]
         .as_str()
         .or_else(|| package["volta"]["node"].as_str());
@@ -152,7 +152,7 @@ fn has_server_library(package: &Value) -> bool {
 }
 
 /// The package manager, its version, and whether it has a lock file.
-fn manager(project: &Project<'_>, package: &Value) -> Result<(Manager, String, bool)> {
+fn manager(project: &ProjectDir<'_>, package: &Value) -> Result<(Manager, String, bool)> {
     let named = package["packageManager"].as_str().unwrap_or_default();
     let locks = [
         ("pnpm", r"pnpm-lock\.yaml"),
@@ -192,7 +192,7 @@ fn manager(project: &Project<'_>, package: &Value) -> Result<(Manager, String, b
     ))
 }
 
-pub(super) fn is_runnable(project: &Project<'_>) -> bool {
+pub(super) fn is_runnable(project: &ProjectDir<'_>) -> bool {
     let package = project.json("package.json").unwrap_or_default();
     let scripts = &package["scripts"];
     has_server_library(&package)
@@ -201,7 +201,7 @@ pub(super) fn is_runnable(project: &Project<'_>) -> bool {
         || project.has("server.js")
 }
 
-pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Toolchain> {
+pub(super) fn toolchain(project: &ProjectDir<'_>, web: Option<&str>) -> Result<Toolchain> {
     let (node, package) = (NodeBuild::of(project)?, project.json("package.json")?);
     let script = |name: &str| package["scripts"][name].as_str().unwrap_or_default();
     let has_server = is_match(

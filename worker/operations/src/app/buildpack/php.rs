@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::node::NodeBuild;
-use super::project::Project;
+use super::project::ProjectDir;
 use super::toolchain::Toolchain;
 use super::version;
 use crate::app::words::{find, is_match};
@@ -31,7 +31,7 @@ const EXTENSIONS: [(&str, &str); 12] = [
     ("zip", "libzip-dev"),
 ];
 
-pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Toolchain> {
+pub(super) fn toolchain(project: &ProjectDir<'_>, web: Option<&str>) -> Result<Toolchain> {
     let (composer, lock) = (
         project.json("composer.json")?,
         project.json("composer.lock")?,
@@ -82,7 +82,7 @@ pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Tool
 }
 
 /// The folder that Apache serves, as the end of its path.
-fn document_root(project: &Project<'_>, web: Option<&str>) -> Result<String> {
+fn document_root(project: &ProjectDir<'_>, web: Option<&str>) -> Result<String> {
     let Some(server) = web.and_then(|line| find(HEROKU_SERVER, line)) else {
         let index = project.find(r"(public|public_html|web|webroot|www)/index\.php");
         let folder = index.and_then(|path| path.split('/').next());

@@ -15,13 +15,13 @@ use crate::app::words::{find, find_all, is_match};
 /// Lock files exceed the limit of the cluster's files.
 const MOST_BYTES: u64 = 8 << 20;
 
-pub(super) struct Project<'a> {
+pub(super) struct ProjectDir<'a> {
     dir: &'a Path,
     /// Only the paths that can stand in a Dockerfile without quotes.
     files: Vec<String>,
 }
 
-impl<'a> Project<'a> {
+impl<'a> ProjectDir<'a> {
     pub(super) fn open(dir: &'a Path) -> Result<Self> {
         let mut files = listed(dir)?;
         files.retain(|path| is_match(r"\A[\w.][\w./@+-]*\z", path) && dir.join(path).is_file());

@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::json;
 
 use super::node::NodeBuild;
-use super::project::{Project, placeholders};
+use super::project::{ProjectDir, placeholders};
 use super::toolchain::Toolchain;
 use super::version;
 use crate::app::words::{find, is_match};
@@ -24,7 +24,7 @@ const SETTINGS: &str = r"(\w+/){0,3}settings(\w*|/\w+)\.py";
 /// A variable that the settings read without a default.
 const REQUIRED: &str = r#"(?:environ\[|\b(?:env(?:\.\w+)?|config)\()\s*["']([A-Z][A-Z0-9_]*)["'](?:, *cast=[\w()]+?)?[\])]"#;
 
-pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Toolchain> {
+pub(super) fn toolchain(project: &ProjectDir<'_>, web: Option<&str>) -> Result<Toolchain> {
     let pin = project.first_of(&PINS);
     let version = version::choose(pin.as_ref(), &VERSIONS)?;
     let managers = [
@@ -85,7 +85,7 @@ pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Tool
 
 /// The command for an application that declares none, and its server. Both servers read the
 /// address from the environment.
-fn start(project: &Project<'_>) -> Option<(String, &'static str)> {
+fn start(project: &ProjectDir<'_>) -> Option<(String, &'static str)> {
     let module = |path: &str| path.trim_end_matches(".py").replace('/', ".");
     if let Some(manage) = project.find(r"(\w+/)?manage\.py") {
         let root = manage.trim_end_matches("manage.py");

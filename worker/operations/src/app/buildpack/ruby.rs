@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::json;
 
 use super::node::NodeBuild;
-use super::project::{Project, placeholders};
+use super::project::{ProjectDir, placeholders};
 use super::toolchain::Toolchain;
 use super::version;
 use crate::app::words::is_match;
@@ -21,7 +21,7 @@ const PINS: [(&str, &str); 5] = [
 const SETTINGS: &str = r"config/(\w+|environments/production|initializers/\w+)\.(rb|yml)";
 const REQUIRED: &str = r#"ENV\.fetch\(["']([A-Z][A-Z0-9_]*)["']\) *(?:[^ {d]|$)"#;
 
-pub(super) fn toolchain(project: &Project<'_>) -> Result<Toolchain> {
+pub(super) fn toolchain(project: &ProjectDir<'_>) -> Result<Toolchain> {
     let pin = project.first_of(&PINS);
     let version = version::choose(pin.as_ref(), &VERSIONS)?;
     let (gemfile, lock) = (project.text("Gemfile"), project.text(r"Gemfile\.lock"));

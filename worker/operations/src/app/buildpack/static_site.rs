@@ -3,7 +3,7 @@
 use anyhow::{Result, bail, ensure};
 use serde_json::json;
 
-use super::project::Project;
+use super::project::ProjectDir;
 use super::toolchain::Toolchain;
 
 const FOLDERS: [&str; 7] = ["public", "dist", "www", "html", "site", ".", "docs"];
@@ -13,7 +13,7 @@ const SERVER_CODE: &str =
 /// Beside the pages, a script may be a tool or a download. These are a server's sources.
 const SERVER_AT_TOP: &str = r"(app|application|main|manage|server|wsgi)\.(go|py|rb)|[^/]+\.php";
 
-pub(super) fn toolchain(project: &Project<'_>, web: Option<&str>) -> Result<Toolchain> {
+pub(super) fn toolchain(project: &ProjectDir<'_>, web: Option<&str>) -> Result<Toolchain> {
     let has_index =
         |folder: &&str| project.has(format!("{folder}/index.html").trim_start_matches("./"));
     let root = FOLDERS.into_iter().find(has_index).unwrap_or(".");
