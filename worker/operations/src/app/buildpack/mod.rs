@@ -92,6 +92,8 @@ const LANGUAGES: [(Language, &str, &str, &str); 6] = [
 #[derive(Debug, Clone)]
 pub(crate) struct WrittenDockerfile {
     pub(crate) text: String,
+    /// What the application has contributed to the text. A new template or default version leaves it as it is.
+    pub(crate) inputs: BTreeSet<String>,
     pub(crate) summary: String,
     pub(crate) pinned_by: Option<String>,
     /// Where the image differs from a buildpack's.
@@ -137,12 +139,35 @@ pub(crate) fn write(
         .collect();
     let own = values["packages"].as_array().cloned().unwrap_or_default();
     values["packages"] = own.into_iter().chain(project.apt_packages()?).collect();
+    let text = render(toolchain.template, &values)?;
+    if toolchain.pinned_by.is_none() {
+        let mut places = ["/version", "/node/version"].into_iter();
+        let own = places.find(|place| values.pointer(place).is_some());
+        if let Some(version) = own.and_then(|place| values.pointer_mut(place)) {
+            *version = Value::Null;
+        }
+    }
     Ok(WrittenDockerfile {
-        text: render(toolchain.template, &values)?,
+        text,
+        inputs: assignments(toolchain.template, &values),
         summary: toolchain.summary,
         pinned_by: toolchain.pinned_by,
         warnings: gaps::warnings(&project, language, declaration),
     })
+}
+
+/// Leaves out empty values, so that a template's new variable concerns only the projects that set it.
+fn assignments(name: &str, value: &Value) -> BTreeSet<String> {
+    match value {
+        Value::Object(entries) => entries
+            .iter()
+            .flat_map(|(key, value)| assignments(&format!("{name}.{key}"), value))
+            .collect(),
+        Value::Null | Value::Bool(false) => BTreeSet::new(),
+        Value::String(text) if text.is_empty() => BTreeSet::new(),
+        Value::Array(items) if items.is_empty() => BTreeSet::new(),
+        _ => BTreeSet::from([format!("{name}={value}")]),
+    }
 }
 
 /// The web process as the written image runs it. Heroku's PHP servers exist only in its buildpack.

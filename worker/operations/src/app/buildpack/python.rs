@@ -77,7 +77,7 @@ pub(super) fn toolchain(project: &ProjectDir<'_>, web: Option<&str>) -> Result<T
             "is_package": project.find(r"src/\w+/__init__\.py").is_some(),
             "server": server.filter(|name| !is_match(&format!(r"(?i)\b{name}\b"), &listed)),
             "manage": manage,
-            "placeholders": placeholders(REQUIRED, &settings, &always),
+            "placeholders": manage.map(|_| placeholders(REQUIRED, &settings, &always)),
             "node": node,
         }),
     })

@@ -64,7 +64,7 @@ pub(super) fn toolchain(project: &ProjectDir<'_>) -> Result<Toolchain> {
             "has_programs": project.find("bin/.*").is_some(),
             "has_assets": has_assets,
             "has_package": project.has("package.json"),
-            "placeholders": placeholders(REQUIRED, &project.text(SETTINGS), &always),
+            "placeholders": has_assets.then(|| placeholders(REQUIRED, &project.text(SETTINGS), &always)),
             "node": node,
         }),
     })

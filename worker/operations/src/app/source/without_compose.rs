@@ -87,6 +87,7 @@ fn declared(dir: &Path, declaration: &Declaration) -> Result<Option<BuildChoice>
 }
 
 /// A digest that changes with the platform's files in `dir`, and with what a written Dockerfile needs.
+/// It leaves out the Dockerfile's text, which also changes with Windlass's templates.
 pub(crate) fn fingerprint(dir: &Path, stack: &ComposeFile) -> String {
     let mut texts = platform::FILES
         .map(|file| read_text(&dir.join(file)).unwrap_or_default())
@@ -94,7 +95,7 @@ pub(crate) fn fingerprint(dir: &Path, stack: &ComposeFile) -> String {
     if written_dockerfile(stack).is_some() {
         let written =
             platform::read(dir).and_then(|it| buildpack::write(dir, &it, &BTreeSet::new()));
-        texts.extend(written.map(|it| it.text));
+        texts.extend(written.into_iter().flat_map(|it| it.inputs));
     }
     Digest::of(texts.join("\0").as_bytes()).short()
 }
@@ -111,4 +112,24 @@ pub(crate) fn written_dockerfile(stack: &ComposeFile) -> Option<&str> {
         .get("build")?
         .get("dockerfile_inline")?
         .text()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Stacks store the fingerprint: if these inputs change, each of them asks for `app sync`.
+    #[test]
+    fn the_fingerprint_has_nothing_of_a_template_or_a_default_version() {
+        let text = "name: shop\nx-app: &app\n  build: { dockerfile_inline: FROM x }\nservices: { web: { image: x } }\n";
+        let stack = ComposeFile::parse("compose.yaml", text.to_owned()).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("Procfile"), "web: bin/shop").unwrap();
+        for (module, version) in [("", ""), ("go 1.24\n", "\0go.version=\"1.24\"")] {
+            std::fs::write(dir.path().join("go.mod"), format!("module shop\n{module}")).unwrap();
+            let inputs = format!("web: bin/shop\0\0\0go.manifests=\"go.mod\"{version}");
+            let expected = Digest::of(inputs.as_bytes()).short();
+            assert_eq!(fingerprint(dir.path(), &stack), expected, "{module}");
+        }
+    }
 }
