@@ -127,7 +127,7 @@ const ROLLED_BACK_ITSELF: &str = "went back by itself";
 pub enum FailureKind {
     /// It says nothing against the release.
     Cancelled,
-    /// Nor does this: an action with `once: first` cannot be done yet.
+    /// Nor does this: an action with `once: first` cannot be done yet, or an outage has interfered.
     Waits,
     /// The node refused a step before it changed anything.
     Declined,
@@ -299,9 +299,16 @@ impl Outcome {
 
 #[easy_ext::ext(OutcomeExt)]
 impl Outcome {
-    /// Whether it went back because an action cannot be done yet. The same is tried again later.
+    /// Whether it went back because an action cannot be done yet, or during an outage. The same is
+    /// tried again later.
     pub fn waits_for_action(&self) -> bool {
         matches!(self, Self::RolledBack { failure, .. } if failure.waits())
+    }
+
+    /// The same where only unreachable nodes could not go back.
+    pub fn waits_without_nodes(&self) -> bool {
+        matches!(self, Self::Stuck { nodes, failure: Some(failure) }
+            if failure.waits() && nodes.iter().all(StuckNode::is_silent))
     }
 }
 

@@ -12,6 +12,9 @@ use crate::observed::DueMark;
 /// With this exit status a `once` says "not yet" (`EX_TEMPFAIL`).
 pub const NOT_YET: i32 = 75;
 
+/// Ends a script whose member is not in.
+const NOT_IN: &str = r#"echo "the node is not an active member (state: ${said:-unknown})"; exit 1"#;
+
 /// Defines `says`, which prints the machine's answer, or nothing for silence.
 pub(super) fn says(members: &Members) -> String {
     let state = shell_quote(&members.state);
@@ -22,12 +25,12 @@ pub(super) fn says(members: &Members) -> String {
 
 /// Holds while the member is in.
 pub fn is_in(component: &ComponentName, members: &Members, node: &NodeName) -> Gate {
-    let ask = "said=$(says)\necho \"it says ${said:-nothing}\"\ncase $said in in | 'in '*) ;; *) exit 1 ;; esac\n";
+    let ask = format!("said=$(says)\ncase $said in in | 'in '*) exit 0 ;; esac\n{NOT_IN}\n");
     Gate {
         label: format!("{component}: membership on {node}"),
         component: component.clone(),
         probe: ProbeView::Command {
-            run: &(says(members) + ask),
+            run: &(says(members) + &ask),
             timeout: STATE_SECONDS + 5,
         }
         .stored(),
@@ -47,7 +50,7 @@ pub fn comes_in(component: &ComponentName, members: &Members) -> Command {
 while :; do
     said=$(says 2>/dev/null)
     case $said in in | 'in '*) exit 0 ;; '') since=$(date +%s) ;; esac
-    if [ $(($(date +%s) - since)) -gt {} ]; then echo \"it says $said\"; exit 1; fi
+    if [ $(($(date +%s) - since)) -gt {} ]; then {NOT_IN}; fi
     sleep 1
 done
 ",

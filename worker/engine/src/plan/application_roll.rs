@@ -12,6 +12,7 @@ use windlass_model::release::{Check, CheckOn, ReleaseMeta};
 use windlass_model::stored::{Extensible, Extension, ProbeView};
 use windlass_render::render::ApplicationFiles;
 
+use super::context::PlanningContext;
 use super::input::Input;
 use super::value::{Plan, Turn};
 
@@ -20,6 +21,9 @@ use super::value::{Plan, Turn};
 pub struct ApplicationRoll {
     /// The components whose files change.
     pub components: BTreeSet<ComponentName>,
+    /// The components that connect the nodes. Their gates show a partition.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tunnels: Vec<ComponentName>,
 }
 
 impl Extension for ApplicationRoll {
@@ -51,10 +55,11 @@ impl ApplicationRoll {
     }
 }
 
-pub(super) fn fit(input: &Input<'_>, plan: &mut Plan) {
+pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
     let changes = plan.turns.values().flat_map(|turn| &turn.changes);
     let roll = ApplicationRoll {
         components: changes.map(|file| file.component.clone()).collect(),
+        tunnels: context.tunnels.clone(),
     };
     let mut turns = plan.turns.values();
     if turns.all(|turn| is_confined(input, &roll, turn)) && plan.set_extension(&roll).is_ok() {

@@ -44,7 +44,7 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
         site_gates::fit(input, context, &mut plan);
         member_gates::fit(input, &systems, &mut plan);
         remote_gates::fit(input, context, &mut plan);
-        application_roll::fit(input, &mut plan);
+        application_roll::fit(input, context, &mut plan);
         soaks::fit(context, &systems, &mut plan);
         unmark_new_components(input, &mut plan);
         plan.sources.append(&mut sources(input, &plan));

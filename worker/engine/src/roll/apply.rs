@@ -11,9 +11,10 @@ use windlass_model::stored::ProbeView;
 use super::blame;
 use super::event::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
 use super::next::{forward, must_go_back};
+use super::outage::RollOutage;
 use super::state::{Doubt, IllegalEvent, NodeRoll, RollState, TurnPhase};
 use crate::outcome::{RollFailure, RollFailureExt as _};
-use crate::plan::Plan;
+use crate::plan::{ApplicationRoll, Plan};
 
 impl RollState {
     pub fn apply(&mut self, plan: &Plan, entry: &JournalEntry) -> Result<(), IllegalEvent> {
@@ -37,6 +38,7 @@ impl RollState {
             }
             RollEvent::Newer { commit } => self.newer(plan, commit),
             RollEvent::Overdue => {
+                self.wait_for_lost_nodes(plan);
                 let message = "no node became healthy in time";
                 self.fail_current(plan, "progress", "progress deadline", message);
             }
@@ -91,7 +93,7 @@ impl RollState {
                 let node = culprit.as_ref().unwrap_or(&name);
                 let mut failure = failure_of(node, *act, what, message);
                 failure.log.clone_from(log);
-                if act.only_looks() {
+                if act.only_looks() && !failure.waits() {
                     failure.causes = blame::of_gate(plan, &name, *act, &failure);
                 } else if *act == TurnAction::Activate && !failure.waits() {
                     failure.causes = blame::of_action(plan, &failure);
@@ -350,6 +352,8 @@ impl RollState {
                     RollFailure::waiting(name, message)
                 } else if cancelled {
                     RollFailure::cancelled(name, reason)
+                } else if spares_application(plan, name, reason) {
+                    RollFailure::waiting(name, reason)
                 } else {
                     self.locked_out(plan, name, reason)
                 };
@@ -382,7 +386,31 @@ impl RollState {
         }
     }
 
+    /// An application cannot cut a node off, so its release is tried again without that node.
+    fn wait_for_lost_nodes(&mut self, plan: &Plan) {
+        let is_lost = |node: &NodeRoll| {
+            let doubt = node.doubt.as_ref();
+            doubt.is_some_and(|it| it.open && !it.attempts.is_empty() && !it.is_busy())
+        };
+        let lost = self.nodes.iter().filter(|(_, node)| is_lost(node));
+        let lost: BTreeSet<NodeName> = lost.map(|(name, _)| name.clone()).collect();
+        if let Some(first) = lost.first().cloned()
+            && ApplicationRoll::of(plan).is_some()
+        {
+            let message = RollOutage::LostContact(lost).to_string();
+            let failure = RollFailure::waiting(&first, &message);
+            self.failure.get_or_insert(failure);
+        }
+    }
+
+    fn may_have_release(&self, plan: &Plan, name: &NodeName) -> bool {
+        let drains = plan.turns.get(name).is_some_and(|it| !it.drain.is_empty());
+        let phase = self.nodes.get(name).map(|node| node.phase);
+        !drains || phase >= Some(TurnPhase::Drained)
+    }
+
     fn given_up(&mut self, plan: &Plan, name: &NodeName) {
+        self.wait_for_lost_nodes(plan);
         let doubt = self.nodes.get(name).and_then(|node| node.doubt.clone());
         let (why, attempts) =
             doubt.map_or_else(Default::default, |own| (own.message, own.attempts));
@@ -390,6 +418,10 @@ impl RollState {
         let mut failure = RollFailure::new(name, "rollback", "stuck", &message);
         failure.causes = blame::of_turn(plan, name);
         failure.attempts = attempts;
+        // The release may have brought the node down, and a retry would bring down the next one.
+        if self.may_have_release(plan, name) {
+            self.failure.take_if(|earlier| earlier.waits());
+        }
         self.failure.get_or_insert(failure);
         self.change(name, |node| node.lost_in = Some(node.phase));
         self.stuck(name, &message);
@@ -469,6 +501,14 @@ impl RollState {
             change(node);
         }
     }
+}
+
+/// Whether a node has left an application roll for another reason than a failed action, such as a
+/// reboot or a worker that did not return.
+fn spares_application(plan: &Plan, name: &NodeName, reason: &str) -> bool {
+    let mut actions = plan.turns.get(name).into_iter().flat_map(|it| &it.forward);
+    ApplicationRoll::of(plan).is_some()
+        && !actions.any(|action| reason.starts_with(&format!("{}:", action.label)))
 }
 
 fn failure_of(node: &NodeName, act: TurnAction, what: &str, message: &str) -> RollFailure {

@@ -203,8 +203,12 @@ fn in_doubt(
         has_passed(doubt.since, plan.timing.reconnect_deadline)
     } else {
         let last_heard = doubt.busy_at.unwrap_or(doubt.since);
-        has_passed(last_heard, deadline(SILENT_ACTION_SECONDS))
-            || has_passed(doubt.since, deadline(u32::MAX))
+        let silence = match ApplicationRoll::of(plan) {
+            // No action of an application interrupts the network, and other releases wait.
+            Some(_) => turn_deadline(turn, &plan.timing, true, 0),
+            None => deadline(SILENT_ACTION_SECONDS),
+        };
+        has_passed(last_heard, silence) || has_passed(doubt.since, deadline(u32::MAX))
     };
     if is_overdue {
         let node = name.clone();

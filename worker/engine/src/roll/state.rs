@@ -74,6 +74,11 @@ impl Doubt {
         }
     }
 
+    /// Whether the node's actions were still running at the latest query.
+    pub(super) fn is_busy(&self) -> bool {
+        self.busy_at.is_some() && self.busy_at == self.queried
+    }
+
     /// The node could not be reached.
     pub(super) fn tried(&mut self, node: &NodeName, message: &str) {
         let prefix = format!("{node} cannot be reached: ");

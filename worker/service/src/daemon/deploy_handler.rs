@@ -16,7 +16,7 @@ use super::operator_requests;
 use super::systemd::notify;
 use super::waiting_roll::WaitingRoll;
 use crate::certificates::issued_event;
-use crate::deploy::drift::DriftStatus;
+use crate::deploy::drift::{DriftStatus, leaves_behind};
 use crate::deploy::fleet::Fleet;
 use crate::deploy::reconciler::{EventResult, Reconciler};
 use crate::deploy::releases::cause_of;
@@ -221,15 +221,4 @@ impl<F: Fleet> Handler for DriftHandler<F> {
 fn probe(timer: &Event) -> Event {
     let id = format!("{}-probe", timer.id);
     Event::new(EventKind::Probe, "/timer", &timer.subject, id)
-}
-
-fn leaves_behind(outcome: &Outcome) -> bool {
-    match outcome {
-        Outcome::Unchanged { skipped } | Outcome::RolledOut { skipped, .. } => !skipped.is_empty(),
-        Outcome::RolledBack { .. }
-        | Outcome::Overtaken { .. }
-        | Outcome::TakenBack { .. }
-        | Outcome::Refused { .. }
-        | Outcome::Stuck { .. } => false,
-    }
 }

@@ -2,7 +2,8 @@
 //! because a roll may begin beside it: a difference leads to a sweep in the cluster's own lane,
 //! which checks again before it acts.
 
-use windlass_engine::outcome::Outcome;
+use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_model::codes::{nodes, plan};
 
 use super::report::Reports;
 use super::results::{PlanResult, ReportDraft};
@@ -42,10 +43,7 @@ pub(super) async fn compare<N>(
     };
     let outcome = &ended.outcome;
     let compared = if reports.is_reported(&ended.commit, outcome).await? {
-        let behind = match outcome {
-            Outcome::Unchanged { skipped } => !skipped.is_empty(),
-            _ => false,
-        };
+        let behind = leaves_behind(outcome);
         DriftStatus::AsKnown { behind }
     } else {
         DriftStatus::Differs(format!(
@@ -57,6 +55,19 @@ pub(super) async fn compare<N>(
         ))
     };
     store(compared, reports).await
+}
+
+/// Whether a node's outage has left work, so that the next comparison is due soon.
+pub(crate) fn leaves_behind(outcome: &Outcome) -> bool {
+    match outcome {
+        Outcome::Unchanged { skipped } | Outcome::RolledOut { skipped, .. } => !skipped.is_empty(),
+        // The node went down while it was staged, or has returned in the middle of an old turn.
+        Outcome::Refused { findings } => findings
+            .iter()
+            .any(|it| [nodes::UNREACHABLE, plan::UNFINISHED].contains(&it.code)),
+        Outcome::Stuck { .. } => outcome.waits_without_nodes(),
+        Outcome::RolledBack { .. } | Outcome::Overtaken { .. } | Outcome::TakenBack { .. } => false,
+    }
 }
 
 async fn store(compared: DriftStatus, reports: Reports<'_>) -> Result<DriftStatus, EventError> {

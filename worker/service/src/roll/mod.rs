@@ -20,6 +20,7 @@ mod jumped_gates;
 pub mod live_status;
 pub mod observe;
 mod observer;
+mod outage_watch;
 pub mod permit;
 pub(crate) mod progress;
 mod remote_gates;

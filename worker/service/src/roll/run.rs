@@ -16,6 +16,7 @@ use super::comparison::ComparingExecutor;
 use super::error::RollError;
 use super::executor::StepExecutor;
 use super::journal::{Journal, RollId};
+use super::outage_watch::OutageWatch;
 use super::signals::RollSignals;
 
 pub(super) struct Run<'a, N, P, J> {
@@ -25,6 +26,7 @@ pub(super) struct Run<'a, N, P, J> {
     state: RollState,
     executor: Arc<StepExecutor<N, P>>,
     comparing: Arc<ComparingExecutor<N, P>>,
+    outages: Arc<OutageWatch<N, P>>,
     tasks: JoinSet<(Option<NodeName>, RollEvent)>,
     /// The running step of each node, and under `None` the one that belongs to no single node.
     busy: BTreeMap<Option<NodeName>, UnderWay>,
@@ -85,6 +87,7 @@ where
             roll,
             state,
             comparing: Arc::new(ComparingExecutor::new(Arc::clone(&executor))),
+            outages: Arc::new(OutageWatch::new(Arc::clone(&executor))),
             executor,
             tasks: JoinSet::new(),
             busy: BTreeMap::new(),
@@ -257,9 +260,17 @@ where
             .map(|(name, _)| name.clone())
             .collect();
         let for_node = node.clone();
-        let task = self
-            .tasks
-            .spawn(async move { (for_node, executor.perform(step, pending).await) });
+        let (outages, state) = (Arc::clone(&self.outages), self.state.clone());
+        // One watch serves all steps that run side by side.
+        let watches = self.busy.is_empty();
+        let task = self.tasks.spawn(async move {
+            let event = tokio::select! {
+                biased;
+                event = executor.perform(step, pending) => event,
+                never = outages.watch(&state), if watches => match never {},
+            };
+            (for_node, outages.judge(&state, event).await)
+        });
         self.busy.insert(node, UnderWay { task, act });
         Ok(())
     }

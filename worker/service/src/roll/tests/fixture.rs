@@ -21,6 +21,7 @@ use windlass_model::release::{Bundle, Command, Release, ReleaseComponent, Releas
 
 use super::fleet::Fleet;
 use super::probes::Probes;
+use crate::roll::turns::MessageJournal;
 use crate::roll::{
     Driver, Journal, JournalError, NoObserver, OpenRoll, RollError, RollId, RollPermit,
     RollSignals, StoreJournal,
@@ -292,6 +293,16 @@ impl RollFixture {
         self.driver()
             .drive(&self.permit(), plan, Self::bundle(), "worker")
             .await
+    }
+
+    /// Without the disk, during whose work the paused clock advances.
+    pub(super) async fn roll_unjournaled(&self, plan: Plan) -> Outcome {
+        let (fleet, probes) = (Arc::clone(&self.fleet), Arc::clone(&self.probes));
+        let journal = MessageJournal::new(usize::MAX);
+        let driver = Driver::new(fleet, probes, journal, Arc::new(NoObserver));
+        let permit = self.permit();
+        let rolling = Box::pin(driver.drive(&permit, plan, Self::bundle(), "worker"));
+        rolling.await.unwrap()
     }
 
     /// Kills the worker after this many writes to its journal.

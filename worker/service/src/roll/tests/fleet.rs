@@ -14,6 +14,7 @@ use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::release::{Questions, Release};
 
 use super::node::{Fault, Node, failed, fenced, mine, refused, unreachable};
+use crate::roll::outage_watch::UPTIME;
 
 #[derive(Default)]
 struct Inside {
@@ -67,6 +68,10 @@ impl Fleet {
 
     pub(super) fn set_fault(&self, call: usize, fault: Fault) {
         self.inside().fault = Some((call, fault));
+    }
+
+    pub(super) fn cut(&self, name: &NodeName, time: Duration) {
+        self.inside().nodes.get_mut(name).unwrap().cut_until = Some(Instant::now() + time);
     }
 
     /// Waits until a worker hangs, as the fault says.
@@ -371,16 +376,23 @@ impl NodeWriter for Fleet {
 
     async fn run(
         &self,
-        _: &NodeName,
+        name: &NodeName,
         script: &str,
         limit: u32,
     ) -> Result<(Option<i32>, String), NodeError> {
+        if script == UPTIME {
+            self.status(name).await?;
+            return Ok((Some(0), "864000\n".to_owned()));
+        }
         let (variables, script) = script.split_once("; ").unwrap_or(("", script));
         self.inside().scripts.push(script.to_owned());
         let count = |call: &str| self.log().iter().filter(|it| *it == call).count();
         let has_b_begun = count("activate b") > 0;
         if script == "crash" && has_b_begun && variables.contains("WINDLASS_ROLL_SECONDS=") {
             return Ok((Some(1), "fatal: shop crashed; cause: it did\n".to_owned()));
+        }
+        if script == "ping" && has_b_begun {
+            return Ok((Some(1), String::new()));
         }
         if let Some(times) = script.strip_prefix("hang ")
             && has_b_begun

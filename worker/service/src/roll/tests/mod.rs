@@ -6,6 +6,7 @@ mod faults;
 mod fixture;
 mod fleet;
 mod node;
+mod outages;
 mod probes;
 mod relay;
 mod turns;
