@@ -81,6 +81,18 @@ fn alert(standings: Vec<Standing>) -> String {
 }
 
 #[test]
+fn only_the_answer_of_another_node_proves_the_line() {
+    let (mut facts, own) = (facts(Vec::new()), node("vps1"));
+    let boot_id = &facts.observed.state(&own).unwrap().boot_id;
+    assert_eq!(facts.node_with_boot_id(boot_id), Some(&own));
+    assert!(facts.proves_line(None) && !facts.proves_line(Some(&own)));
+    assert!(!facts.misses_nodes());
+    let unreachable = NodeObservation::Unreachable(String::new());
+    facts.observed.nodes.insert(own, unreachable);
+    assert!(facts.misses_nodes() && !facts.proves_line(None));
+}
+
+#[test]
 fn an_older_outage_fails_only_a_commit_that_changes_its_site() {
     let mut facts = facts(Vec::new());
     let found = VisitorResults {

@@ -43,21 +43,47 @@ impl HealthFacts {
     /// Whether this and all other public nodes are unreachable, while a private node answers. From
     /// a home lab, that is also how a broken internet connection looks.
     pub(super) fn may_be_cut_off_from(&self, node: &NodeName) -> bool {
-        let model = &self.topology.model;
-        let is_public = |name: &&NodeName| {
-            let defined = model.nodes.get(*name);
-            defined.is_some_and(|it| it.addresses.contains_key(&model.cluster.edge.network.value))
-        };
-        let public: Vec<&NodeName> = self.topology.order.iter().filter(is_public).collect();
+        let nodes = self.topology.order.iter();
+        let public: Vec<&NodeName> = nodes.filter(|name| self.is_public(name)).collect();
         public.len() > 1
             && public.contains(&node)
             && self.observed.states().next().is_some()
-            && public.iter().all(|name| {
-                matches!(
-                    self.observed.nodes.get(*name),
-                    Some(NodeObservation::Unreachable(_))
-                )
-            })
+            && public.iter().all(|name| self.is_unreachable(name))
+    }
+
+    /// Whether any node gave no answer at all.
+    pub fn misses_nodes(&self) -> bool {
+        let mut nodes = self.topology.order.iter();
+        nodes.any(|name| self.is_unreachable(name))
+    }
+
+    /// The node that runs with this boot id.
+    pub fn node_with_boot_id(&self, boot_id: &str) -> Option<&NodeName> {
+        self.topology.order.iter().find(|name| {
+            let state = self.observed.state(name);
+            state.is_some_and(|state| state.boot_id == boot_id)
+        })
+    }
+
+    /// Whether an answer shows that the line of the machine `own` works. A private node may be in
+    /// the same room, so it counts only where no other node is public.
+    pub fn proves_line(&self, own: Option<&NodeName>) -> bool {
+        let others = || self.topology.order.iter().filter(|name| Some(*name) != own);
+        let has_public = others().any(|name| self.is_public(name));
+        others().any(|name| (!has_public || self.is_public(name)) && !self.is_unreachable(name))
+    }
+
+    fn is_public(&self, node: &NodeName) -> bool {
+        let model = &self.topology.model;
+        let defined = model.nodes.get(node);
+        defined.is_some_and(|it| it.addresses.contains_key(&model.cluster.edge.network.value))
+    }
+
+    fn is_unreachable(&self, node: &NodeName) -> bool {
+        matches!(
+            self.observed.nodes.get(node),
+            Some(NodeObservation::Unreachable(_))
+        )
     }
 
     /// Members that are not up, and nodes on which the component is not set up yet.

@@ -4,6 +4,8 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
+
 use super::message::{Level, Message};
 
 /// The root cause. It is neither stored nor published, so kinds may be added.
@@ -124,6 +126,9 @@ pub struct Alert {
     pub parts: BTreeSet<String>,
     /// The id of the report of the roll that left it.
     pub report: Option<i64>,
+    /// The start of the latest attempt that got no answer, if a broken line of the worker's own
+    /// would raise the same alert.
+    pub unanswered: Option<Timestamp>,
 }
 
 impl Alert {
@@ -136,6 +141,7 @@ impl Alert {
             silenced: false,
             parts: BTreeSet::new(),
             report: None,
+            unanswered: None,
         }
     }
 

@@ -157,6 +157,7 @@ impl TrafficMonitor {
                 anyhow::Ok(failing)
             });
         }
+        watch.attempted = now;
         let (mut failing, before) = (BTreeSet::new(), std::mem::take(&mut watch.unread));
         for (CountingEdge { node, .. }, result) in edges.iter().zip(join_all(reading).await) {
             match result {
@@ -208,6 +209,7 @@ impl TrafficMonitor {
     ) -> Result<StoredWatch> {
         let (reconciler, mut watch) = (&self.deployer.reconciler, StoredWatch::default());
         watch.unread = std::mem::take(&mut before.unread);
+        watch.attempted = before.attempted;
         due.extend(before.sites.keys().cloned());
         if due.is_empty() {
             return Ok(watch);

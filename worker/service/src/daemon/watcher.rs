@@ -105,14 +105,12 @@ impl Watcher {
 
     /// Publishes each newer commit once, and logs a repeated error once.
     async fn poll(&self, announced: &mut Option<String>, last_error: &mut Option<String>) {
+        let began = Timestamp::now();
         let fetched = self.source.fetch_once().await;
         let away = fetched.as_ref().err();
         let away = away.filter(|error| matches!(error, GitError::Away { .. }));
-        self.surveys.put_poll(
-            &self.cluster,
-            away.map(GitError::to_string),
-            Timestamp::now(),
-        );
+        self.surveys
+            .put_poll(&self.cluster, away.map(GitError::to_string), began);
         match fetched {
             Ok(head) => {
                 if last_error.take().is_some() {

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use jiff::Timestamp;
 use tokio::sync::watch;
 use windlass_model::ids::ClusterName;
@@ -66,6 +68,23 @@ impl NotifyAudience {
             .iter()
             .map(|own| self.outbox(own))
             .collect()
+    }
+
+    /// Whether no target's server answers. One that cannot be tested must not suppress alerts.
+    pub(super) async fn is_out_of_reach(&self) -> bool {
+        let mut tests = FuturesUnordered::new();
+        for target in &self.config.targets {
+            let Some(server) = target.value.server(&self.options) else {
+                return false;
+            };
+            tests.push(async move { server.answers().await });
+        }
+        while let Some(answers) = tests.next().await {
+            if answers {
+                return false;
+            }
+        }
+        !self.config.targets.is_empty()
     }
 
     /// Whether this worker has all secrets of at least one target.

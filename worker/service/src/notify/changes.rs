@@ -67,7 +67,7 @@ pub(super) struct AnnouncedState {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct AnnouncedAlert {
+pub(super) struct AnnouncedAlert {
     kind: ConcernKind,
     subject: String,
     /// As announced last.
@@ -105,6 +105,23 @@ impl AnnouncedState {
     /// Something was announced, and its end was not.
     pub(super) fn is_open(&self) -> bool {
         self.open.values().any(|open| open.announced)
+    }
+
+    pub(super) fn has_announced(&self, alert: &AlertKey) -> bool {
+        let key = key(ConcernKind::of(alert.kind), &alert.subject);
+        self.open.get(&key).is_some_and(|open| open.announced)
+    }
+
+    /// The alert whose end this worker will announce. Not those of rolls, whose reports all
+    /// workers get.
+    pub(super) fn unresolved(&self, key: &str) -> Option<&AnnouncedAlert> {
+        let open = self.open.get(key)?;
+        (open.announced && !open.is_of_roll()).then_some(open)
+    }
+
+    /// Continues an alert that another worker has announced.
+    pub(super) fn adopt(&mut self, key: &str, alert: AnnouncedAlert) {
+        self.open.insert(key.to_owned(), alert);
     }
 
     /// The next good roll announces the end of a failure.

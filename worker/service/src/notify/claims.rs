@@ -1,6 +1,8 @@
 //! Lets one of a cluster's workers send what all of them find. A worker claims a notification at the
 //! broker, and confirms it once it is delivered. The others keep their copies until then, and take
 //! over an unconfirmed claim. If the broker stays unreachable, each sends: twice is better than never.
+//!
+//! A claim also holds its open alert, so that another worker resolves it if the sender vanishes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +11,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use windlass_adapters::ports::SharedStore;
 
-use super::changes::{Announcement, DAY};
+use super::changes::{AnnouncedAlert, AnnouncedState, Announcement, DAY};
 use super::failover::FAILOVER;
 use super::notification::NotificationChange::{Opened, Resolved, StillOpen};
 use super::notification::{Notification, NotificationChange};
@@ -19,6 +21,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const KEPT: SignedDuration = SignedDuration::from_hours(DAY.as_hours() + 1);
 /// Longer than a failover of the broker delays a confirmation.
 const TAKEOVER: SignedDuration = SignedDuration::from_mins(3);
+/// Between two readings of the claims while nothing is sent; several fit into `TAKEOVER`.
+pub(super) const REVIEW: SignedDuration = SignedDuration::from_mins(1);
 /// So soon after an opening, `StillOpen` is no reminder, but another worker's view of that opening.
 const SAME_NEWS: SignedDuration = SignedDuration::from_hours(1);
 
@@ -36,6 +40,18 @@ struct Claim {
     found: Option<Timestamp>,
     /// The notification's id, until the worker confirms its delivery.
     undelivered: Option<String>,
+    /// Until its end is delivered. Earlier versions drop it.
+    #[serde(default)]
+    open: Option<WatchedAlert>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct WatchedAlert {
+    alert: AnnouncedAlert,
+    /// When a worker last confirmed that it will announce the end.
+    renewed: Timestamp,
+    /// When any worker last reached the claims.
+    seen: Timestamp,
 }
 
 impl Claim {
@@ -156,14 +172,15 @@ impl ClaimBacklog {
         std::mem::take(&mut self.waiting)
     }
 
-    /// Runs `settle` on a record at the broker. An error leaves the backlog unchanged.
+    /// Runs `settle` and `review` on a record at the broker. An error changes nothing here.
     pub(super) async fn settle_at(
         &mut self,
         shared: &dyn SharedStore,
         record: &str,
+        announced: &mut AnnouncedState,
         worker: ClaimingWorker<'_>,
     ) -> Result<Vec<Announcement>, String> {
-        let mut backlog = self.clone();
+        let (mut backlog, mut reviewed) = (self.clone(), announced.clone());
         let claiming = async {
             let opened = shared.open().await?;
             let mut locked = opened.ok_or("another worker does not release the claims")?;
@@ -172,6 +189,7 @@ impl ClaimBacklog {
             let stored: NotificationClaims = stored.unwrap_or_default();
             let mut claims = stored.clone();
             let own = backlog.settle(&mut claims, worker);
+            claims.review(&mut reviewed, worker);
             if claims != stored {
                 let bytes = serde_json::to_vec(&claims).map_err(|error| error.to_string())?;
                 locked.put(record, bytes).await?;
@@ -181,12 +199,39 @@ impl ClaimBacklog {
         };
         let own = tokio::time::timeout(TIMEOUT, claiming).await;
         let own = own.map_err(|_| "the broker does not answer")??;
-        *self = backlog;
+        (*self, *announced) = (backlog, reviewed);
         Ok(own)
     }
 }
 
 impl NotificationClaims {
+    /// Renews the alerts that this worker will resolve, and adopts those that no worker renews.
+    pub(super) fn review(&mut self, announced: &mut AnnouncedState, worker: ClaimingWorker<'_>) {
+        let renewed = worker.now;
+        for (key, claim) in &mut self.0 {
+            if claim.change == Resolved && claim.undelivered.is_none() {
+                claim.open = None;
+            } else if let Some(alert) = announced.unresolved(key).cloned() {
+                let seen = renewed;
+                claim.open = Some(WatchedAlert {
+                    alert,
+                    renewed,
+                    seen,
+                });
+            } else if let Some(open) = &mut claim.open {
+                // While the broker was away, nobody could renew the alert.
+                let was_away = renewed.duration_since(open.seen) >= 2 * REVIEW;
+                open.seen = renewed;
+                if was_away || claim.worker == worker.name {
+                    open.renewed = renewed;
+                } else if renewed.duration_since(open.renewed) >= TAKEOVER {
+                    open.renewed = renewed;
+                    announced.adopt(key, open.alert.clone());
+                }
+            }
+        }
+    }
+
     fn insert(&mut self, announcement: &Announcement, worker: ClaimingWorker<'_>) {
         let Announcement { key, notification } = announcement;
         if notification.change == Resolved {
@@ -201,6 +246,7 @@ impl NotificationClaims {
             time: worker.now,
             found: Some(notification.time),
             undelivered: Some(notification.id.clone()),
+            open: self.0.remove(key).and_then(|last| last.open),
         };
         self.0.insert(key.clone(), claim);
     }

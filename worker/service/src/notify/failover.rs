@@ -20,6 +20,14 @@ pub(super) struct WorkerSituation {
     pub(super) has_peers: bool,
 }
 
+impl WorkerSituation {
+    /// Whether the broker may only be failing over, or this worker be cut off from its peers.
+    pub(super) fn is_reconnecting(self, now: Timestamp) -> bool {
+        let is_recent = |since: Timestamp| now.duration_since(since).abs() < FAILOVER;
+        self.has_peers && self.broker_away.is_some_and(is_recent)
+    }
+}
+
 /// When each unreachable node was first missed.
 #[derive(Debug, Default)]
 pub(super) struct FailoverHold(BTreeMap<String, Timestamp>);
@@ -40,13 +48,11 @@ impl FailoverHold {
         }
         let is_settling = (worker.has_peers && is_within(worker.started, REJOINING))
             || self.0.values().any(|since| is_within(*since, FAILOVER));
-        let is_reconnecting = worker
-            .broker_away
-            .is_some_and(|since| worker.has_peers && is_within(since, FAILOVER));
         for alert in &mut alerts.open {
             alert.silenced |= match alert.key.kind {
-                AlertKind::BrokerAway => is_settling || is_reconnecting,
+                AlertKind::BrokerAway => is_settling || worker.is_reconnecting(now),
                 AlertKind::RepositoryAway | AlertKind::Certificate => is_settling,
+                AlertKind::Follow => is_settling && alert.unanswered.is_some(),
                 kind => is_settling && AlertKind::OF_SERVICES.contains(&kind),
             };
         }

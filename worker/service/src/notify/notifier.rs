@@ -7,28 +7,34 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use windlass_adapters::ports::SharedStore;
+use windlass_adapters::queue::QueueBackendExt as _;
 use windlass_adapters::store::notifications::{NotificationBatch, StoreExt as _};
 use windlass_engine::outcome::Outcome;
-use windlass_model::ids::ClusterName;
-use windlass_report::report::alert::AlertKind;
+use windlass_model::ids::{ClusterName, NodeName};
+use windlass_report::report::alert::{AlertKind, Alerts};
 
 use super::audience::{AudienceSlot, NotifyAudience, PollVerdict};
 use super::changes::{AnnouncedState, Announcement, ClusterPoll};
-use super::claims::{ClaimBacklog, ClaimingWorker};
+use super::claims::{ClaimBacklog, ClaimingWorker, REVIEW};
 use super::failover::{FailoverHold, WorkerSituation};
+use super::line::{LineHold, LinePoll, TargetTest};
+use super::notification::{Notification, NotificationChange};
 use super::pacing::{PacingRules, PacingState};
 use super::printed::unquote;
 use crate::overview::ClusterOverview;
 use crate::overview::deployment::is_deploying;
 use crate::overview::known::KnownCluster;
 use crate::periodic::PeriodicTask;
+use crate::roll::rolling_task::BOOT_ID;
 use crate::worker_state::Api;
 
 const POLL: Duration = Duration::from_secs(2);
+/// A pause between two polls of this length means that the machine was frozen.
+const FROZEN: SignedDuration = SignedDuration::from_secs(15);
 /// The brokers count too, because workers start before the commit with their roles is rolled.
 const PEER_ROLES: [&str; 2] = ["windlass-worker", "rabbitmq"];
 
@@ -49,6 +55,9 @@ struct AudienceState {
     backlogs: BTreeMap<String, ClaimBacklog>,
 }
 
+/// The cluster of an audience, and one that it is notified of.
+type Subscription = (Option<ClusterName>, ClusterName);
+
 pub(crate) struct Notifier {
     api: Arc<Api>,
     slots: Vec<watch::Receiver<AudienceSlot>>,
@@ -56,7 +65,16 @@ pub(crate) struct Notifier {
     /// For the clusters that several workers share.
     claims: BTreeMap<ClusterName, Arc<dyn SharedStore>>,
     holds: BTreeMap<ClusterName, FailoverHold>,
+    lines: BTreeMap<Subscription, LineHold>,
+    /// When the claims were last read.
+    reviewed: BTreeMap<Subscription, Timestamp>,
+    /// It tells this machine from the other nodes.
+    boot_id: String,
+    /// This machine in each cluster. Without a line, a worker may not even reach its own node.
+    own_nodes: BTreeMap<ClusterName, NodeName>,
     started: Timestamp,
+    /// The end of the last poll.
+    paused: Timestamp,
     /// Those that `forget_removed` kept last.
     outboxes: Option<Vec<String>>,
 }
@@ -65,7 +83,12 @@ impl PeriodicTask for Notifier {
     const NAME: &'static str = "notifications";
     const RETRY: Duration = POLL;
 
-    async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
+    async fn run_once(&mut self, now: Timestamp) -> anyhow::Result<Duration> {
+        if now.duration_since(self.paused) >= FROZEN {
+            for line in self.lines.values_mut() {
+                line.restore(now);
+            }
+        }
         let mut audiences = Vec::new();
         let mut are_all_read = true;
         for slot in &self.slots {
@@ -86,6 +109,7 @@ impl PeriodicTask for Notifier {
                 .send_replace(*verdict.as_ref().unwrap_or(&PollVerdict::Failed));
             result = result.and_then(|()| verdict.map(drop));
         }
+        self.paused = Timestamp::now();
         result.context("cannot check what needs a notification")?;
         Ok(POLL)
     }
@@ -98,13 +122,19 @@ impl Notifier {
         api: Arc<Api>,
         claims: BTreeMap<ClusterName, Arc<dyn SharedStore>>,
     ) -> Self {
+        let boot_id = std::fs::read_to_string(BOOT_ID).unwrap_or_default();
         Self {
             api,
             slots,
             public_url: public_url.map(str::to_owned),
             claims,
             holds: BTreeMap::new(),
+            lines: BTreeMap::new(),
+            reviewed: BTreeMap::new(),
+            boot_id: boot_id.trim().to_owned(),
+            own_nodes: BTreeMap::new(),
             started: Timestamp::now(),
+            paused: Timestamp::now(),
             outboxes: None,
         }
     }
@@ -162,7 +192,8 @@ impl Notifier {
             let announced = announced.or_insert_with(|| AnnouncedState::new(audience.since));
             let (more, own) = self.poll_cluster(audience, cluster, announced).await?;
             let backlog = state.backlogs.entry(cluster.to_string()).or_default();
-            found.extend(self.claim(audience, cluster, backlog, more).await?);
+            let claiming = self.claim(audience, cluster, announced, backlog, more);
+            found.extend(claiming.await?);
             verdict = verdict.max(own);
         }
         let rules = PacingRules {
@@ -187,9 +218,10 @@ impl Notifier {
 
     /// Returns what this worker sends now, of `found` and of the backlog.
     async fn claim(
-        &self,
+        &mut self,
         audience: &NotifyAudience,
         cluster: &ClusterName,
+        announced: &mut AnnouncedState,
         backlog: &mut ClaimBacklog,
         found: Vec<Announcement>,
     ) -> anyhow::Result<Vec<Announcement>> {
@@ -206,9 +238,13 @@ impl Notifier {
             has_delivered |= store.next_notification(&outbox, &[]).await?.is_none()
                 && !store.failing_targets().contains(&outbox);
         }
-        if !backlog.needs_broker(has_delivered) {
+        let subscription = (audience.cluster.clone(), cluster.clone());
+        let reviewed = self.reviewed.entry(subscription).or_insert(now);
+        let is_review = !backlog.needs_broker(has_delivered);
+        if is_review && (now.duration_since(*reviewed).abs() < REVIEW || self.api.queue.is_away()) {
             return Ok(Vec::new());
         }
+        *reviewed = now;
         let name = store.worker().await?;
         let worker = ClaimingWorker {
             name: &name,
@@ -220,8 +256,12 @@ impl Notifier {
         } else {
             "claims"
         };
-        let error = match backlog.settle_at(&**shared, record, worker).await {
+        let error = match backlog
+            .settle_at(&**shared, record, announced, worker)
+            .await
+        {
             Ok(own) => return Ok(own),
+            Err(_) if is_review => return Ok(Vec::new()),
             Err(error) => error,
         };
         tracing::warn!(error, "cannot claim notifications");
@@ -246,6 +286,53 @@ impl Notifier {
         }
     }
 
+    /// Silences what the worker's own line or a failover may explain. Returns the notice that the
+    /// worker was offline.
+    async fn hold_back(
+        &mut self,
+        audience: &NotifyAudience,
+        known: &KnownCluster,
+        announced: &AnnouncedState,
+        alerts: &mut Alerts,
+    ) -> Option<Announcement> {
+        let (cluster, worker) = (&known.cluster, self.situation(known));
+        let facts = known.details.health.as_ref().map(|health| &health.facts);
+        if let Some(node) = facts.and_then(|facts| facts.node_with_boot_id(&self.boot_id)) {
+            self.own_nodes.insert(cluster.clone(), node.clone());
+        }
+        let node = self.own_nodes.get(cluster);
+        let is_proven = facts.is_some_and(|facts| facts.proves_line(node));
+        let mut poll = LinePoll {
+            announced,
+            worker,
+            proven: known.nodes().filter(|_| is_proven).map(|survey| survey.at),
+            node,
+            now: Timestamp::now(),
+        };
+        let subscription = (audience.cluster.clone(), cluster.clone());
+        let line = self.lines.entry(subscription).or_default();
+        let test = if !line.needs_test(alerts, &poll) {
+            TargetTest::Skipped
+        } else if audience.is_out_of_reach().await {
+            tracing::debug!(%cluster, "no notification target answers");
+            TargetTest::Unanswered
+        } else {
+            TargetTest::Answered
+        };
+        poll.now = Timestamp::now();
+        let notice = line.apply(alerts, &poll, test);
+        if self.claims.contains_key(cluster) {
+            let hold = self.holds.entry(cluster.clone()).or_default();
+            hold.apply(alerts, line.situation(worker), poll.now);
+        }
+        let change = NotificationChange::Summary;
+        let notification = Notification::new(change, cluster.as_str(), &notice?, poll.now);
+        Some(Announcement {
+            key: format!("offline/{}", notification.id),
+            notification: notification.linked(self.public_url.as_deref(), "/"),
+        })
+    }
+
     /// Reminders of a refusal are made from its alert.
     async fn overview(&self, cluster: &ClusterName) -> anyhow::Result<ClusterOverview> {
         let mut known = KnownCluster::read(&self.api, cluster).await?;
@@ -268,8 +355,7 @@ impl Notifier {
         let is_held = overview
             .as_ref()
             .is_some_and(|overview| is_premature(&overview.known, announced));
-        let situation = overview.as_ref().map(|own| self.situation(&own.known));
-        let mut alerts = overview.map(|own| own.alerts);
+        let (known, mut alerts) = overview.map(|own| (own.known, own.alerts)).unzip();
         let verdict = match &alerts {
             Some(alerts) if alerts.firing().next().is_none() => PollVerdict::Well,
             Some(_) => PollVerdict::Alerts,
@@ -289,21 +375,18 @@ impl Notifier {
         } else {
             announced.report = newest;
         }
-        let now = Timestamp::now();
-        if self.claims.contains_key(cluster)
-            && let Some((alerts, situation)) = alerts.as_mut().zip(situation)
-        {
-            let hold = self.holds.entry(cluster.clone()).or_default();
-            hold.apply(alerts, situation, now);
+        let mut found = Vec::new();
+        if let (Some(known), Some(alerts)) = (&known, &mut alerts) {
+            found.extend(Box::pin(self.hold_back(audience, known, announced, alerts)).await);
         }
-        let found = announced.advance(&ClusterPoll {
+        found.extend(announced.advance(&ClusterPoll {
             cluster: cluster.as_str(),
             alerts: alerts.as_ref(),
             reports: &reports,
-            now,
+            now: Timestamp::now(),
             public_url: self.public_url.as_deref(),
             success: audience.config.success,
-        });
+        }));
         // After a start nothing is known yet, which is no good news.
         let verdict = match announced.is_open() || !self.api.ready.load(Ordering::Acquire) {
             true => verdict.max(PollVerdict::Alerts),

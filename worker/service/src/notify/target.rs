@@ -9,6 +9,7 @@ use super::address;
 use super::attempt::{NotifyError, SendAttempt};
 use super::keys::TargetKeys;
 use super::notification::Notification;
+use super::server::TargetServer;
 
 pub(super) type Sending<'a> = BoxFuture<'a, Result<(), NotifyError>>;
 
@@ -24,6 +25,9 @@ pub(super) trait TargetKind: Sync {
 
     /// Its files with secrets.
     fn files(&mut self) -> Vec<&mut PathBuf>;
+
+    /// The server that `send` connects to; `None` if that is not known.
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer>;
 
     /// Reads secrets only through `attempt`, which removes them from the error.
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a>;

@@ -3,6 +3,7 @@
 use jiff::SignedDuration;
 use windlass_adapters::store::latest_roll::ROLLBACK;
 use windlass_adapters::store::reports::Report;
+use windlass_model::ids::NodeName;
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::roll::{self, RollSubject};
 
@@ -45,6 +46,21 @@ pub(super) fn resolved(recovery: Option<&str>, headline: &str, age: SignedDurati
     };
     Message::new(Level::Fine, headline).about(format!("The alert was open for {}.", length(age)))
 }
+
+/// `node`: the machine of the worker, if that is a node.
+pub(super) fn was_offline(node: Option<&NodeName>, duration: SignedDuration) -> Message {
+    let place = node.map(|node| format!(" on {node}")).unwrap_or_default();
+    let headline = format!("The worker{place} was probably offline.");
+    Message::new(Level::Attention, headline)
+        .about(format!(
+            "It reached neither another node nor a notification target for {}.",
+            length(duration)
+        ))
+        .about("It sends its alerts from that time only if a new check confirms them.")
+}
+
+pub(super) const REACHES_NO_PEER: &str =
+    "This worker reaches no other node, so the cause may be its own network connection.";
 
 pub(super) fn report_message(report: &Report, change: NotificationChange) -> Message {
     let of = RollSubject {

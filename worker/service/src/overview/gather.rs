@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::ids::ClusterName;
 use windlass_report::health::reachable_again;
-use windlass_report::report::alert::{AlertKey, AlertKind, Alerts};
+use windlass_report::report::alert::{Alert, AlertKey, AlertKind, Alerts};
 
 use super::known::KnownCluster;
 use super::{of_nodes, of_reports, of_services, of_traffic};
@@ -26,10 +26,14 @@ impl ClusterOverview {
     pub(crate) fn new(mut known: KnownCluster) -> Self {
         known.finish_rollback();
         let tracker = known.details.health.as_ref().map(|health| &health.tracker);
+        let unanswered = known.check_that_missed_nodes();
         let (unreachable, unhealthy): (Vec<_>, Vec<_>) = tracker
             .into_iter()
             .flat_map(|tracker| tracker.alerts.values())
-            .map(|tracked| tracked.alert(&known.now))
+            .map(|tracked| Alert {
+                unanswered,
+                ..tracked.alert(&known.now)
+            })
             .partition(|alert| alert.key.kind == AlertKind::NodeAway);
         // Each source may be explained by those before it. A failing service explains none.
         let mut open = of_nodes::alerts(&known, unreachable);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jiff::{SignedDuration, Zoned};
+use jiff::{SignedDuration, Timestamp, Zoned};
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::clusters::ClusterRecord;
 use windlass_adapters::store::latest_roll::ROLLBACK;
@@ -125,6 +125,12 @@ impl KnownCluster {
     /// The survey, if no roll has ended since it began.
     pub fn fresh_nodes(&self) -> Option<&NodeSurvey> {
         self.nodes().filter(|own| own.after == self.stored_last)
+    }
+
+    /// The start of the last health check, if a node did not answer it.
+    pub(super) fn check_that_missed_nodes(&self) -> Option<Timestamp> {
+        let (health, survey) = (self.details.health.as_ref()?, self.nodes()?);
+        health.facts.misses_nodes().then_some(survey.at)
     }
 
     /// The address of one of the cluster's views.

@@ -95,12 +95,19 @@ fn broker(known: &KnownCluster) -> Option<Alert> {
         ));
     Some(Alert {
         silenced: known.now.timestamp().duration_since(since) < BROKER_PATIENCE,
+        unanswered: Some(known.now.timestamp()),
         ..Alert::new(AlertKind::BrokerAway.about("broker"), message)
     })
 }
 
 fn repository(known: &KnownCluster) -> Option<Alert> {
-    let RepositoryState::Away { why, since, polls } = &known.details.repository else {
+    let RepositoryState::Away {
+        why,
+        since,
+        last,
+        polls,
+    } = &known.details.repository
+    else {
         return None;
     };
     let since = moment(*since, &known.now);
@@ -117,6 +124,7 @@ fn repository(known: &KnownCluster) -> Option<Alert> {
     ));
     Some(Alert {
         silenced: *polls < SURE_AFTER,
+        unanswered: Some(*last),
         ..Alert::new(AlertKind::RepositoryAway.about("repository"), message)
     })
 }

@@ -178,6 +178,18 @@ fn a_node_that_blinks_needs_nobody() {
 }
 
 #[test]
+fn what_got_no_answer_has_the_time_of_its_attempt() {
+    let mut known = known(&[(SurveyFault::Away(vps1()), 10, 3)]);
+    let (cache, now) = (SurveyCache::default(), known.now.timestamp());
+    cache.put_poll(&known.cluster, Some("timed out".to_owned()), now);
+    known.details.repository = cache.with_details(&known.cluster).1.repository;
+    known.survey.broker_away = Some(now);
+    let alerts = ClusterOverview::new(known).alerts.open;
+    let times = alerts.iter().map(|alert| alert.unanswered);
+    assert_eq!(Vec::from_iter(times), [Some(now); 3]);
+}
+
+#[test]
 fn nothing_of_an_unreachable_node_is_shown_as_healthy() {
     let health = known(&[(SurveyFault::Away(vps1()), 10, 3)])
         .details

@@ -152,16 +152,17 @@ impl SurveyCache {
         });
     }
 
-    /// After a poll of the branch. `away`: why the Git server did not answer.
-    pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, now: Timestamp) {
+    /// After a poll of the branch that began at `began`. `away`: why the Git server did not answer.
+    pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, began: Timestamp) {
         let before = self.with_details(cluster).1.repository;
         let (since, polls) = match &before {
             RepositoryState::Away { since, polls, .. } => (*since, polls.saturating_add(1)),
-            RepositoryState::Unpolled | RepositoryState::Answers => (now, 1),
+            RepositoryState::Unpolled | RepositoryState::Answers => (began, 1),
         };
         let state = away.map_or(RepositoryState::Answers, |why| RepositoryState::Away {
             why,
             since,
+            last: began,
             polls,
         });
         if state != before {

@@ -77,6 +77,8 @@ pub(crate) enum RepositoryState {
     Away {
         why: String,
         since: Timestamp,
+        /// The start of the last poll.
+        last: Timestamp,
         /// How many in a row failed.
         polls: u32,
     },

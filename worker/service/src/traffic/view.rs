@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use jiff::Zoned;
+use jiff::{Timestamp, Zoned};
 use serde::{Deserialize, Serialize};
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::traffic::TrafficStore;
@@ -26,6 +26,9 @@ pub(crate) struct StoredWatch {
     pub(crate) alerts: Vec<TrafficAlert>,
     /// Since when an edge's requests cannot be counted, and why.
     pub(crate) unread: BTreeMap<NodeName, (i64, String)>,
+    /// The start of the last attempt to count them.
+    #[serde(skip)]
+    pub(crate) attempted: i64,
 }
 
 impl StoredWatch {
@@ -35,7 +38,11 @@ impl StoredWatch {
             .unread
             .iter()
             .filter(move |(_, (since, _))| *since <= latest);
-        lasting.map(|(edge, (_, error))| uncounted(edge, error))
+        let unanswered = Timestamp::from_second(self.attempted).ok();
+        lasting.map(move |(edge, (_, error))| Alert {
+            unanswered,
+            ..uncounted(edge, error)
+        })
     }
 }
 

@@ -2,6 +2,7 @@
 //! node.
 
 use std::fs::{self, File};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -315,4 +316,35 @@ fn a_git_server_that_is_away_is_announced_and_so_is_its_return() {
     );
     fs::rename(aside, repository).unwrap();
     wait("its end", || changes() == ["opened", "resolved"]);
+}
+
+#[tokio::test]
+async fn a_worker_that_was_offline_does_not_blame_the_git_server() {
+    // A listener whose queue is full ignores further connections, as a broken line does.
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let full = socket.listen(1).unwrap();
+    let address = full.local_addr().unwrap();
+    let connect = || TcpStream::connect_timeout(&address, Duration::from_millis(500)).ok();
+    let _queued: Vec<_> = std::iter::from_fn(connect).take(16).collect();
+
+    let (world, server) = (DaemonFixture::new(), Receiver::accepting());
+    world.write("url", &format!("http://{address}"));
+    let target = "webhook: { url_file: url }".to_owned();
+    world.notify(&[target], "log: { filter: debug }");
+    let config = fs::read_to_string(world.path("worker.yaml")).unwrap();
+    world.write("worker.yaml", &config.replace("poll: 1h", "poll: 1s"));
+    fs::rename(world.path("cluster.git"), world.path("aside")).unwrap();
+    let log = File::create(world.path("log")).unwrap();
+    let _worker = Worker(world.command().stderr(log).spawn().unwrap());
+    // The Git server's alert is certain before the second test begins.
+    wait("two tests of the line", || {
+        let log = fs::read_to_string(world.path("log")).unwrap();
+        log.matches("no notification target answers").count() >= 2
+    });
+
+    world.write("url", &server.url);
+    let first = server.wait_for(1)[0].json();
+    assert_eq!(first["change"], "summary", "{first}");
+    assert_eq!(first["title"], "[example] The worker was probably offline.");
 }

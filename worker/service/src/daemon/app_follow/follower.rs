@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::Context as _;
+use jiff::Timestamp;
 use tokio::sync::watch;
 use windlass_adapters::forge::ForgeClientExt as _;
 use windlass_adapters::ports::forge::ForgeError;
@@ -65,13 +66,15 @@ impl SourceFollower {
     pub(super) async fn run(mut self) {
         let mut machine = AppFollower::new(self.settings());
         let started = Instant::now();
+        let mut pass_began = Timestamp::now();
         let mut answer = self.wake(false);
         loop {
             answer = match machine.step(answer, started.elapsed()) {
                 FollowEffect::Sleep(delay, alert) => {
                     let (ci_wait, newest) = (machine.ci_wait().cloned(), machine.newest().cloned());
-                    self.waiter.show(alert, ci_wait, newest);
+                    self.waiter.show(alert, ci_wait, newest, pass_began);
                     let by_webhook = self.waiter.wait(delay).await;
+                    pass_began = Timestamp::now();
                     machine.configure(self.settings());
                     self.wake(by_webhook)
                 }

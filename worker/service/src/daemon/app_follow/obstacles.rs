@@ -1,7 +1,8 @@
 //! What `status` and the alerts show about a followed source. Workers send it to each other.
 
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use windlass_engine::follower::{CiHold, CiVerdict, FollowAlert};
+use windlass_engine::follower::{CiHold, CiVerdict, FollowAlert, FollowFaultKind};
 use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::message::{Message, Text};
 
@@ -16,6 +17,9 @@ pub(super) struct FollowObstacles {
     /// The source's version when the last pass found the problem; `None` if that pass only kept it.
     #[serde(default)]
     found_at: Option<String>,
+    /// The start of the last pass that found the problem, if that is an outage.
+    #[serde(default)]
+    unanswered: Option<Timestamp>,
 }
 
 /// Why a version is not released yet.
@@ -47,6 +51,7 @@ impl FollowObstacles {
         alert: FollowAlert<String, FollowProblem>,
         ci_wait: Option<CiHold<String>>,
         newest: Option<String>,
+        began: Timestamp,
     ) {
         self.ci_wait = ci_wait;
         self.found_at = newest.filter(|_| alert != FollowAlert::Keep);
@@ -58,6 +63,15 @@ impl FollowObstacles {
             FollowAlert::Suspected(problem) => (Some(problem), true),
             FollowAlert::Certain(problem) => (Some(problem), false),
         };
+        let kind = self.problem.as_ref().map(FollowProblem::kind);
+        self.unanswered = matches!(kind, Some(FollowFaultKind::Outage)).then_some(began);
+    }
+
+    /// Whether other workers must poll themselves, also while a release only keeps the problem.
+    pub(super) fn may_be_local(&self) -> bool {
+        self.problem
+            .as_ref()
+            .is_some_and(FollowProblem::may_be_local)
     }
 
     /// `name` tells the rules of one stack apart.
@@ -65,6 +79,7 @@ impl FollowObstacles {
         let message = self.problem.as_ref()?.message(stack);
         Some(Alert {
             silenced: self.is_suspected,
+            unanswered: self.unanswered,
             ..Alert::new(AlertKind::Follow.about(format!("follow/{name}")), message)
         })
     }
@@ -102,13 +117,29 @@ mod tests {
     fn a_problem_stops_only_the_version_for_which_the_last_pass_found_it() {
         let mut shown = FollowObstacles::default();
         let (problem, newest) = (FollowProblem::Rebuilding, Some("a".to_owned()));
-        shown.update(FollowAlert::Certain(problem), None, newest.clone());
+        shown.update(
+            FollowAlert::Certain(problem),
+            None,
+            newest.clone(),
+            Timestamp::MIN,
+        );
         assert!(matches!(
             shown.delay("shop", "a"),
             Some(ReleaseDelay::Lasting(_))
         ));
         assert!(shown.delay("shop", "b").is_none());
-        shown.update(FollowAlert::Keep, None, newest);
+        shown.update(FollowAlert::Keep, None, newest, Timestamp::MIN);
         assert!(shown.alert("shop", "shop").is_some() && shown.delay("shop", "a").is_none());
+    }
+
+    #[test]
+    fn an_outage_that_a_release_keeps_is_neither_fresh_nor_that_of_other_workers() {
+        let mut shown = FollowObstacles::default();
+        let outage = FollowAlert::Certain(FollowProblem::Repository(String::new()));
+        shown.update(outage, None, None, Timestamp::MIN);
+        shown.update(FollowAlert::Keep, None, None, Timestamp::MAX);
+        let alert = shown.alert("shop", "shop").unwrap();
+        assert_eq!(alert.unanswered, Some(Timestamp::MIN));
+        assert!(shown.may_be_local());
     }
 }

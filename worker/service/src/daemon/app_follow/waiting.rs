@@ -66,12 +66,10 @@ impl FollowWaiter {
         alert: FollowAlert<String, FollowProblem>,
         ci_wait: Option<CiHold<String>>,
         newest: Option<String>,
+        began: Timestamp,
     ) {
-        self.own.has_failed = matches!(
-            &alert,
-            FollowAlert::Suspected(problem) | FollowAlert::Certain(problem) if problem.may_be_local()
-        );
-        self.own.shown.update(alert, ci_wait, newest);
+        self.own.shown.update(alert, ci_wait, newest, began);
+        self.own.has_failed = self.own.shown.may_be_local();
         self.publish();
     }
 

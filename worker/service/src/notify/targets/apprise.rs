@@ -12,6 +12,7 @@ use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
 use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
+use crate::notify::server::TargetServer;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
 /// An Apprise API server. Set either `url` or `url_file`.
@@ -46,6 +47,11 @@ impl TargetKind for AppriseTarget {
     fn files(&mut self) -> Vec<&mut PathBuf> {
         let files = self.url_file.iter_mut();
         files.chain(&mut self.urls_file).collect()
+    }
+
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer> {
+        let url = self.url.as_ref().map(|url| url.as_str());
+        TargetServer::of_url(&attempt.url(url, self.url_file.as_deref()).ok()?)
     }
 
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {

@@ -21,6 +21,7 @@ use crate::notify::address::is_loopback;
 use crate::notify::attempt::{NotifyError, SendAttempt, SendRetry};
 use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
+use crate::notify::server::TargetServer;
 use crate::notify::target::{Sending, TargetKind, TargetMistake};
 
 /// Mail through an SMTP server.
@@ -210,6 +211,14 @@ impl TargetKind for EmailTarget {
 
     fn files(&mut self) -> Vec<&mut PathBuf> {
         self.password_file.iter_mut().collect()
+    }
+
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer> {
+        let (_, port) = self.tls(attempt).ok()?;
+        Some(TargetServer {
+            host: self.host.value.clone(),
+            port: self.port.unwrap_or(port),
+        })
     }
 
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {

@@ -14,6 +14,7 @@ use crate::notify::attempt::SendAttempt;
 use crate::notify::http::{self, HttpCall};
 use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
+use crate::notify::server::TargetServer;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url};
 
 const LONGEST: usize = 4096;
@@ -49,6 +50,10 @@ impl TargetKind for MatrixTarget {
 
     fn files(&mut self) -> Vec<&mut PathBuf> {
         vec![&mut self.token_file]
+    }
+
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer> {
+        TargetServer::of_url(&attempt.url(Some(&self.url), None).ok()?)
     }
 
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {

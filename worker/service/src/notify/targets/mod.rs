@@ -8,6 +8,7 @@ use serde::Deserialize;
 use super::attempt::{NotifyError, SendAttempt, SendOptions, ServedRecipients};
 use super::keys::TargetKeys;
 use super::notification::Notification;
+use super::server::TargetServer;
 use super::target::{TargetKind, TargetMistake};
 
 macro_rules! kinds {
@@ -88,6 +89,11 @@ impl TargetConfig {
             ));
         }
         kind.check(self.unencrypted)
+    }
+
+    pub(super) fn server(&self, options: &SendOptions) -> Option<TargetServer> {
+        let kind = self.kinds().first().map(|(_, kind)| *kind)?;
+        kind.server(&SendAttempt::new(options, self.unencrypted))
     }
 
     pub(super) async fn send_to_rest(

@@ -12,6 +12,7 @@ use crate::notify::attempt::SendAttempt;
 use crate::notify::http::{self, HttpCall};
 use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
+use crate::notify::server::TargetServer;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
 /// A topic of an ntfy server.
@@ -50,6 +51,10 @@ impl TargetKind for NtfyTarget {
     fn files(&mut self) -> Vec<&mut PathBuf> {
         let files = self.topic_file.iter_mut();
         files.chain(&mut self.token_file).collect()
+    }
+
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer> {
+        TargetServer::of_url(&attempt.url(Some(&self.url), None).ok()?)
     }
 
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {

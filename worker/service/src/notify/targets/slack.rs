@@ -11,6 +11,7 @@ use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
 use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
+use crate::notify::server::TargetServer;
 use crate::notify::target::{Sending, TargetKind, TargetMistake};
 
 /// Discord takes 2000 characters; the rest is room for escapes.
@@ -39,6 +40,10 @@ impl TargetKind for SlackTarget {
 
     fn files(&mut self) -> Vec<&mut PathBuf> {
         vec![&mut self.url_file]
+    }
+
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer> {
+        TargetServer::of_url(&attempt.url(None, Some(&self.url_file)).ok()?)
     }
 
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {

@@ -13,6 +13,7 @@ use crate::notify::attempt::{SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
 use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
+use crate::notify::server::TargetServer;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url};
 
 const LONGEST: usize = 4096;
@@ -27,6 +28,13 @@ pub(super) struct TelegramTarget {
     chat: String,
     /// Your own Bot API server. Default: Telegram's.
     url: Option<At<String>>,
+}
+
+impl TelegramTarget {
+    fn api(&self) -> &str {
+        let own = self.url.as_ref();
+        own.map_or("https://api.telegram.org", |url| url.as_str())
+    }
 }
 
 impl TargetKind for TelegramTarget {
@@ -47,6 +55,10 @@ impl TargetKind for TelegramTarget {
         vec![&mut self.token_file]
     }
 
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer> {
+        TargetServer::of_url(&attempt.url(Some(self.api()), None).ok()?)
+    }
+
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {
         Box::pin(async move {
             let mut body = json!({
@@ -55,8 +67,7 @@ impl TargetKind for TelegramTarget {
                 "link_preview_options": { "is_disabled": true },
                 "disable_notification": notification.loudness() == 0,
             });
-            let server = self.url.as_ref().map(|url| url.as_str());
-            let server = attempt.url(server.or(Some("https://api.telegram.org")), None)?;
+            let server = attempt.url(Some(self.api()), None)?;
             let bot = format!("bot{}", attempt.secret(&self.token_file)?);
             let url = below(server, &[&bot, "sendMessage"]);
             let call = HttpCall::json(Method::POST, url.clone(), &body);

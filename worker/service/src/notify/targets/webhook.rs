@@ -21,6 +21,7 @@ use crate::notify::attempt::{NotifyError, SendAttempt, SendRetry};
 use crate::notify::http::{self, HttpCall};
 use crate::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use crate::notify::notification::Notification;
+use crate::notify::server::TargetServer;
 use crate::notify::target::{Sending, TargetKind, TargetMistake, check_url, one_of};
 
 /// Any server that accepts a POST request.
@@ -113,6 +114,11 @@ impl TargetKind for WebhookTarget {
     fn files(&mut self) -> Vec<&mut PathBuf> {
         let files = self.url_file.iter_mut().chain(&mut self.secret_file);
         files.chain(self.header_files.values_mut()).collect()
+    }
+
+    fn server(&self, attempt: &SendAttempt) -> Option<TargetServer> {
+        let url = self.url.as_ref().map(|url| url.as_str());
+        TargetServer::of_url(&attempt.url(url, self.url_file.as_deref()).ok()?)
     }
 
     fn send<'a>(&'a self, notification: &'a Notification, attempt: &'a SendAttempt) -> Sending<'a> {

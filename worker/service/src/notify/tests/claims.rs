@@ -64,14 +64,16 @@ fn sent(stories: [&str; 3]) -> String {
             backlog.add(cluster.poll(), now);
             let name = ["a", "b", "c"][index];
             let own = match situation.broker_away {
-                None => backlog.settle(
-                    &mut claims,
-                    ClaimingWorker {
+                None => {
+                    let worker = ClaimingWorker {
                         name,
                         has_delivered: true,
                         now,
-                    },
-                ),
+                    };
+                    let own = backlog.settle(&mut claims, worker);
+                    claims.review(&mut cluster.state, worker);
+                    own
+                }
                 away => backlog.without_broker(away, now),
             };
             // A worker that dies next has not delivered them.
@@ -150,6 +152,38 @@ fn what_outlasts_a_failover_is_announced() {
         sent(["BBBBB.......", "......BBBBB.", "............"]),
         "4a Opened broker, 5a Resolved broker, 10b Opened broker, 11b Resolved broker"
     );
+}
+
+#[test]
+fn an_alert_is_resolved_although_the_only_worker_that_saw_it_has_vanished() {
+    for (story, expected) in [
+        ("ssxxxxxxxxxx", "0a Opened etcd, 8b Resolved etcd"),
+        ("ss.xxxxxxxxx", "0a Opened etcd, 9b Resolved etcd"),
+        ("ssssssssss..", "0a Opened etcd, 10a Resolved etcd"),
+        ("ss..xxxxxxxx", "0a Opened etcd, 2a Resolved etcd"),
+    ] {
+        assert_eq!(sent([story, "............", "............"]), expected);
+    }
+}
+
+#[test]
+fn no_alert_is_adopted_because_the_broker_was_away() {
+    let sent = sent([
+        "..........OOOOOOOO....",
+        "ssssssssssSSSSSSSSssss",
+        "xxxxxxxxxxxxxxxxxxxxxx",
+    ]);
+    assert!(
+        sent.contains("Opened etcd") && !sent.contains("Resolved etcd"),
+        "{sent}"
+    );
+}
+
+#[test]
+fn claims_of_earlier_versions_are_read() {
+    let claim = r#"{"node-away/vps1":
+        {"worker": "a", "change": "opened", "urgent": false, "time": "2026-03-02T12:00:00Z"}}"#;
+    serde_json::from_str::<NotificationClaims>(claim).unwrap();
 }
 
 #[test]

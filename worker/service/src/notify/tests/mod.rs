@@ -5,5 +5,6 @@ mod claims;
 mod config;
 mod fixture;
 mod keys;
+mod line;
 mod outbox;
 mod pacing;
