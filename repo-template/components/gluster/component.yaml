@@ -33,9 +33,16 @@ files:
     template: glusterd.vol.tera
   - path: /etc/systemd/system/glusterd.service.d/windlass.conf
     template: glusterd.conf.tera
+  # Every request postpones the ping timeout, so under load only TCP notices a silent node. Its timeout also ends the
+  # locks of that node's client, and the growing pauses between attempts to reconnect.
   - path: /etc/windlass/gluster/options
     content: |
       network.ping-timeout {{ vars.ping_timeout }}
+      {%- for side in ["client", "server"] %}
+      {{ side }}.tcp-user-timeout {{ vars.ping_timeout + 3 }}
+      {{ side }}.keepalive-time 5
+      {{ side }}.keepalive-interval 1
+      {%- endfor %}
       cluster.quorum-type auto
       cluster.self-heal-daemon on
       cluster.heal-timeout 10
