@@ -4,7 +4,7 @@ import unittest
 from dataclasses import replace
 
 import import_paths  # noqa: F401
-from windlass_dns import plan
+from windlass_dns import plan, proof_plan
 
 # `a2` is the IPv4 address of vps2, and `b2` its IPv6 address.
 ADDRESSES = {
@@ -22,14 +22,20 @@ RECORDS = [
     plan.RecordSet("mail.example.org", ["198.51.100.1"], False),
 ]
 NAMES = plan.Names(
-    "", "failover.example.org", 15, "vps1", "", [], list(ADDRESSES.values()), [SHOP], True, RECORDS, [], [], [], []
+    "", "failover.example.org", 15, "vps1", "", [], list(ADDRESSES.values()), [SHOP], True, RECORDS, {}, [], [], [], {}, ""
 )
 
 
-def answer(owner: str, up: str, stranded: list[plan.DatabaseSite], names: plan.Names = NAMES, reports: str = "||") -> str:
+def readiness(reports: str) -> dict[str, plan.Readiness]:
     """`reports` has the readiness of vps1, vps2 and vps3, separated by `|`."""
-    readiness = {f"vps{number}": plan.parse_readiness(text) for number, text in enumerate(reports.split("|"), 1)}
-    zones = plan.zones(names, {ADDRESSES[it] for it in up.split()}, stranded, readiness)
+    return {f"vps{number}": plan.parse_readiness(text) for number, text in enumerate(reports.split("|"), 1)}
+
+
+def answer(
+    owner: str, up: str, stranded: list[plan.DatabaseSite], names: plan.Names = NAMES, reports: str = "||", foreign: str = ""
+) -> str:
+    sets = [{ADDRESSES[it] for it in keys.split()} for keys in (up, foreign)]
+    zones = plan.zones(names, *sets, stranded, readiness(reports))
     lines = [line for records in zones.values() for line in records]
     if not any(line.startswith(f"{owner} ") for line in lines) and "." not in owner:
         owner = "*"
@@ -88,8 +94,39 @@ class Answers(unittest.TestCase):
                 found = [answer(owner, alive, [], names, "|".join(reports)) for owner in owners]
                 self.assertEqual([it.replace("a", "").replace(" ", "") for it in found], [*expected, expected[1]])
 
+    def test_no_fallback_lists_an_address_that_gave_a_wrong_proof(self) -> None:
+        for case, owner, up, foreign, expected in [
+            ("no edge responds", "*", "", "a3", "a1 b1 a2 b2 b3"),
+            ("the same for a bare domain", "32.3.2.0.192.rpz-ip", "", "a3", "a1 b1 a2 b2 b3"),
+            ("this node has no IPv6", "*", "a1 a2 a3", "b3", "a1 a2 b2 a3"),
+            ("a minority sends its visitors away", "shop", "a1 b1", "a3 b3", "a2 b2"),
+            ("it has nowhere to send them", "shop", "a1 b1", "a2 b2 a3 b3", "a1 b1"),
+        ]:
+            with self.subTest(case):
+                self.assertEqual(answer(owner, up, [SHOP], foreign=foreign), expected)
+
+    def test_an_edge_without_shared_volumes_serves_only_the_sites_that_have_none(self) -> None:
+        nodes = ["vps1", "vps2", "vps3"]
+        sites = [plan.Site("album", [], nodes, ["shared"]), plan.Site("notes", [], nodes, [])]
+        names = replace(NAMES, sites=sites, edges=NAMES.edges[::2])
+        found = [answer(site.name, "a1 a2 a3", [], names, "shared=up|shared=down|shared=up") for site in sites]
+        self.assertEqual(found, ["a1 a3", "a1 a2 a3"])
+
+    def test_the_proxy_avoids_an_instance_only_for_a_better_one(self) -> None:
+        for question, reports, expected in [
+            ("vps1 vps1,vps2 postgresql,shared", "postgresql=up shared=down|postgresql=up shared=up|", "down"),
+            ("vps2 vps1,vps2 postgresql,shared", "postgresql=up shared=down|postgresql=up shared=up|", "up"),
+            ("vps1 vps1,vps2 postgresql", "postgresql=up shared=down|postgresql=up shared=up|", "up"),
+            ("vps1 vps1,vps2 shared", "shared=down|shared=down|shared=up", "up"),
+            ("vps1 vps1,vps2 shared", "shared=down||", "up"),
+            ("vps2 vps1,vps2 shared", "shared=up||", "up"),
+            ("nonsense", "shared=down|shared=up|", "up"),
+        ]:
+            with self.subTest(f"{question}: {reports}"):
+                self.assertEqual(plan.agent_answer(question, readiness(reports)).split()[0], expected)
+
     def test_the_policy_exempts_other_names_of_an_edge(self) -> None:
-        policy = plan.zones(NAMES, set(), [], {})[plan.POLICY_ZONE]
+        policy = plan.zones(NAMES, set(), set(), [], {})[plan.POLICY_ZONE]
         exempt = [line.split()[0] for line in policy if line.endswith("rpz-passthru.")]
         self.assertEqual(exempt, ["*.failover.example.org", "pinned.example.org", "signed.example"])
 
@@ -101,3 +138,28 @@ class Answers(unittest.TestCase):
                 health = plan.after_probe(health, probe == "+")
                 states += "+" if health.is_up else "-"
             self.assertEqual(states, expected)
+
+
+class Proofs(unittest.TestCase):
+    def test_an_address_must_answer_as_its_edge_did_in_the_mesh(self) -> None:
+        ours, earlier = f"vps1.example.org {'A' * 64}", proof_plan.EARLIER_RELEASE
+        for case, body, expected, is_ours in [
+            ("the edge", ours, ours, True),
+            ("a web server", "<h1>Welcome</h1>", ours, False),
+            ("the answer to another challenge", ours.replace("A", "B"), ours, False),
+            ("an imitation of an earlier release", earlier, ours, False),
+            ("an earlier release", earlier, earlier, True),
+            ("a web server in place of an earlier release", "<h1>Welcome</h1>", earlier, False),
+            ("an edge whose owner denies the request", "Forbidden", "", True),
+            ("the edge, without a mesh", ours, None, True),
+            ("an earlier release, without a mesh", earlier, None, True),
+            ("a web server, without a mesh", "<h1>Welcome</h1>", None, False),
+            ("another cluster, without a mesh", ours.replace("example", "another"), None, False),
+        ]:
+            with self.subTest(case):
+                proof = proof_plan.proof_in(f"HTTP/1.1 200 OK\r\n\r\n{body}", "vps1.example.org")
+                self.assertEqual(proof_plan.is_ours(proof, expected, is_silent_in_mesh=False), is_ours)
+
+    def test_a_new_name_server_does_not_trust_the_address_of_an_edge_that_is_dead_in_the_mesh(self) -> None:
+        for proof, is_ours in [(f"vps1.example.org {'A' * 64}", None), (proof_plan.EARLIER_RELEASE, None), ("", False)]:
+            self.assertIs(proof_plan.is_ours(proof, None, is_silent_in_mesh=True), is_ours)

@@ -16,6 +16,20 @@ offers:
   failover_zones: [{ name: &zone '{{ cluster.edge.aliases | default(value="failover." ~ cluster.domain) }}' }]
   ports:
     - { port: [53/udp, 53], for: everyone, when: &alone 'not "dns-primary" in node.roles and not "dns-secondary" in node.roles' }
+    - { port: 8407, on: local }
+  # For haproxy: the checks of a node's readiness that a stack's instances need.
+  instance_checks:
+    - { each: &stacks 'stack in definitions.stacks | default(value={})', stack: "{{ stack.key }}", check: swarm, agent_port: 8407 }
+    - each: *stacks
+      when: stack.value.database | default(value="")
+      stack: "{{ stack.key }}"
+      check: '{{ definitions.databases[stack.value.database].engine | default(value="mariadb") }}'
+      agent_port: 8407
+    - each: *stacks
+      when: '[name for name, s in stack.value.services if s.ports and "shared" in [m.type for m in s.mounts]] | length > 0'
+      stack: "{{ stack.key }}"
+      check: shared
+      agent_port: 8407
 
 packages: [bind9, bind9-utils, bind9-dnsutils, python3]
 units: [windlass-dns-failover, { name: named, when: *alone }]
@@ -81,5 +95,5 @@ remove:
   - stop: windlass-dns-failover
   - { label: remove the bytecode, run: rm -rf /usr/local/lib/windlass/windlass_dns/__pycache__ }
   - { each: *own_named, stop: named }
-  - label: remove the zone files
-    run: rm -f /var/cache/bind/windlass-failover.db /var/cache/bind/windlass-policy.db
+  - label: remove the zone files and the proofs
+    run: rm -f /var/cache/bind/windlass-failover.db /var/cache/bind/windlass-policy.db /var/cache/bind/windlass-proofs.json

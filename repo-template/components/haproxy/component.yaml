@@ -131,6 +131,8 @@ offers:
   # Its statistics name every site and server.
   unauthenticated: [{ port: 8404 }]
   request_counters: [{ command: /usr/local/lib/windlass/haproxy/count-requests }]
+  # For dns-failover, whose probes cannot speak the PROXY protocol.
+  edge_proofs: [{ when: &proves 'not vars.proxy_protocol and [n for n in nodes if "dns-failover" in n.roles] | length > 0', header: Windlass-Challenge }]
 
 packages: [haproxy, openssl, socat]
 units: [haproxy]
@@ -145,6 +147,7 @@ files:
     when: '[r for r in routes if r.port and r.port in stack_ports and r.health?.path == "/"] | length > 0'
     path: /etc/haproxy/rest.lua
     source: rest.lua
+  - { path: /etc/haproxy/machine.lua, source: machine.lua, when: *proves }
   - { path: /usr/local/lib/windlass/haproxy/count-requests, source: count-requests.sh, mode: "0755" }
   - { path: /usr/local/lib/windlass/haproxy/count-requests.awk, source: count-requests.awk }
   - path: /etc/haproxy/hosts.map

@@ -45,3 +45,9 @@ fn the_bare_domain_fails_over_without_its_primary() -> Result<()> {
 fn a_minority_without_its_database_lists_the_other_edges() -> Result<()> {
     run("cut_off")
 }
+
+#[test]
+#[ignore = "lab: needs root"]
+fn a_stranger_at_a_dead_edges_address_is_never_listed() -> Result<()> {
+    run("strangers")
+}

@@ -79,6 +79,7 @@ ip link set lo up && ip link set eth0 up
 ip address add "192.0.2.$1/24" dev eth0 && ip address add "2001:db8::$1/64" dev eth0 nodad
 ip link set eth1 up && ip address add "10.8.0.$1/24" dev eth1
 cp /etc/passwd /etc/group "out/vps$1/etc"
+openssl rand -hex 16 >"out/vps$1/etc/machine-id"
 for folder in /etc /usr/local; do mount --bind "out/vps$1$folder" $folder; done
 for folder in /run /var/cache/bind; do mount -t tmpfs none $folder; done
 mkdir /run/haproxy
@@ -89,6 +90,7 @@ windlass-dns-failover check
 haproxy -f /etc/haproxy/haproxy.cfg -p /run/haproxy.pid
 named -g </dev/null &
 windlass-dns-failover follow </dev/null &
+echo $! >/run/follow.pid
 END
     done
     for number in 1 2 3; do
@@ -142,6 +144,53 @@ change www.example.org CNAME www.failover.example.org
     within 0 0 grep -cP '^(?!.*"nodes":).*vps3' retiring/vps1/etc/windlass/dns-failover/names.json
     sed -i 's/, aliases: [a-z.]*//' cluster/cluster.yaml
     within 0 '*delete failover.example.org NS ns-vps3*change www.example.org A 192.0.2.1*add www.example.org A 192.0.2.2*' doctor
+}
+
+# rent_address NUMBER COMMAND...: a stranger's server takes the address of a dead node.
+rent_address() {
+    ip address add "192.0.2.$1/24" dev internet
+    on 2 ip neighbour flush all
+    "${@:2}" &>/dev/null &
+    within 30 "*another machine than vps$1 answers at 192.0.2.$1*" cat vps2.log
+}
+
+restart_follower() {
+    on 2 pkill --pidfile /run/follow.pid
+    within 10 '' on 2 ss -Hltn sport 8407
+    : >vps2.log
+    on 2 sh -c 'echo $$ >/run/follow.pid && exec windlass-dns-failover follow' >>vps2.log 2>&1 &
+    within 30 '*not responding*' cat vps2.log
+}
+
+strangers() {
+    define '' '' ''
+    boot
+    # vps3 goes back to a release without the proof.
+    on 3 sh -c 'sed /windlass-challenge/d /etc/haproxy/haproxy.cfg >/run/earlier.cfg &&
+        haproxy -f /run/earlier.cfg -p /run/haproxy.pid -st "$(cat /run/haproxy.pid)"'
+    curl -sSi --http1.0 -H 'Windlass-Challenge: guess' http://192.0.2.1 >recorded
+    link 1 down
+    ip link set mesh1 down
+    within 30 '2 3' edges 192.0.2.2 www.failover.example.org
+
+    # Even after a restart, when the dead edge cannot be asked, a recorded answer is no proof.
+    restart_follower
+    rent_address 1 socat TCP-LISTEN:80,bind=192.0.2.1,reuseaddr,fork 'SYSTEM:read -r _; cat recorded'
+    within 0 'vps1.example.org *' curl -s http://192.0.2.1
+    restart_follower
+    within 0 '2 3' edges 192.0.2.2 www.failover.example.org
+
+    link 3 down
+    ip link set mesh3 down
+    rent_address 3 python3 -m http.server --bind 192.0.2.3 80
+    on 2 pkill -STOP --pidfile /run/haproxy.pid
+    within 30 '*not responding: vps2 (192.0.2.2)*' cat vps2.log
+    within 5 2 edges 192.0.2.2 www.failover.example.org
+
+    ip address delete 192.0.2.1/24 dev internet
+    link 1 up
+    on 2 ip neighbour flush all
+    within 30 1 edges 192.0.2.2 www.failover.example.org
 }
 
 on_our_bind() {

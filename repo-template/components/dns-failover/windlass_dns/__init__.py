@@ -1,1 +1,1 @@
-"""DNS failover: `plan` decides what the name server answers, `probes` observes the edges, and `main` loads the zones."""
+"""DNS failover: `plan` decides what the name server answers, `observer` probes the edges, and `main` loads the zones."""

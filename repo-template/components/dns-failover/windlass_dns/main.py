@@ -9,13 +9,13 @@ import json
 import time
 import zlib
 from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NoReturn
 
 from windlass_lib.process import attempt
 
-from . import plan, probes
+from . import agent, plan, probes
+from .observer import Observer
 
 CONFIG = Path("/etc/windlass/dns-failover/names.json")
 
@@ -27,6 +27,7 @@ def read_names() -> plan.Names:
     fields["database_sites"] = [plan.DatabaseSite(**site) for site in fields["database_sites"]]
     fields["records"] = [plan.RecordSet(**records) for records in fields["records"]]
     fields["sites"] = [plan.Site(**site) for site in fields["sites"]]
+    fields["mesh_peers"], fields["provers"] = dict(fields["mesh_peers"]), dict(fields["provers"])
     return plan.Names(release=f"{zlib.crc32(text):08x}", **fields)
 
 
@@ -54,55 +55,33 @@ def load(names: plan.Names, zones: Mapping[str, list[str]]) -> bool:
     return is_loaded
 
 
-class Observer:
-    """Probes all edges and this node's own readiness at once, and smooths the results."""
-
-    def __init__(self, names: plan.Names) -> None:
-        self.names = names
-        self.edges: dict[plan.Address, plan.Health] = {}
-        self.checks: dict[str, plan.Health] = {}
-        self.pool = ThreadPoolExecutor(len(names.edges) + len(names.mesh_peers) + len(names.reporters) + 1)
-
-    def observe(self) -> tuple[set[plan.Address], dict[str, plan.Readiness]]:
-        """The addresses that are up, and each node's readiness."""
-        names = self.names
-        answers = self.pool.map(probes.edge_answers, names.edges)
-        links = self.pool.map(probes.is_reachable, names.mesh_peers)
-        reported = self.pool.map(self.readiness_of, names.reporters)
-        own = probes.databases(names.engines) | ({plan.MESH: any(list(links))} if names.mesh_peers else {})
-        self.checks = {check: plan.after_probe(self.checks.get(check), passes) for check, passes in own.items()}
-        self.edges = {it: plan.after_probe(self.edges.get(it), is_up) for it, is_up in zip(names.edges, answers, strict=True)}
-        reports = dict(zip(names.reporters, reported, strict=True))
-        reports[names.node] = {check: state.is_up for check, state in self.checks.items()}
-        return {address for address, state in self.edges.items() if state.is_up}, reports
-
-    def readiness_of(self, node: str) -> plan.Readiness:
-        servers = [it.probed for it in self.names.edges if it.node == node]
-        return plan.parse_readiness(probes.text_record(servers, f"{plan.READINESS}.{self.names.domain}"))
-
-
 def follow(names: plan.Names) -> NoReturn:
     observer = Observer(names)
+    # An empty answer leaves HAProxy with what the previous process has told it.
+    agent.start(lambda question: plan.agent_answer(question, observer.reports) if observer.reports else "")
     loaded = None
     while True:
         next_round = time.monotonic() + probes.INTERVAL
-        up, reports = observer.observe()
+        observer.observe()
+        up, foreign, reports = observer.up, observer.foreign, observer.reports
         stranded = stranded_sites(names) if plan.unreachable_majority(names, up) else []
-        zones = plan.zones(names, up, stranded, reports)
-        if zones != loaded:
-            down = [f"{it.node} ({it.public})" for it in names.edges if it not in up]
+        zones = plan.zones(names, up, foreign, stranded, reports)
+        if (zones, foreign) != loaded:
+            down = [f"{it.node} ({it.public})" for it in names.edges if it not in up | foreign]
             print("not responding:", ", ".join(down) or "none", flush=True)
+            for address in foreign:
+                print(f"another machine than {address.node} answers at {address.public}", flush=True)
             for node, readiness in reports.items():
                 if not all(readiness.values()):
                     print(f"{node} is not ready: {plan.readiness_text(readiness)}", flush=True)
             if stranded:
                 print("no database here, so the unreachable edges are listed for:", *(it.name for it in stranded), flush=True)
-            loaded = zones if load(names, zones) else None
+            loaded = (zones, foreign) if load(names, zones) else None
         time.sleep(max(0, next_round - time.monotonic()))
 
 
 def check(names: plan.Names) -> str | None:
-    for zone, records in plan.zones(names, set(names.edges), names.database_sites, {}).items():
+    for zone, records in plan.zones(names, set(names.edges), set(), names.database_sites, {}).items():
         checked = attempt("named-checkzone", "-i", "local", zone, "/dev/stdin", given=plan.zone_file(names, 1, records))
         if checked.returncode:
             return checked.stdout

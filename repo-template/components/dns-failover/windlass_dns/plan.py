@@ -11,8 +11,10 @@ POLICY_ZONE = "policy.invalid"
 # The TXT record in which a name server publishes its own node's readiness.
 READINESS = "_ready"
 MESH = "mesh"
+SHARED = "shared"
+SWARM = "swarm"
 
-# Whether each of a node's checks passes: MESH, and each database engine. A check is missing where it is unknown.
+# Whether each of a node's checks passes: MESH, SHARED, SWARM and each database engine. An unknown one is missing.
 Readiness = Mapping[str, bool]
 
 
@@ -37,12 +39,12 @@ class DatabaseSite:
 
 @dataclass(frozen=True)
 class Site:
-    """A name in the failover zone, with the nodes that run its instances and the databases that these need."""
+    """A name in the failover zone, with the nodes that run its instances and the checks that these need."""
 
     name: str
     hosts: list[str]
     nodes: list[str]
-    engines: list[str]
+    needs: list[str]
 
 
 @dataclass(frozen=True)
@@ -69,12 +71,16 @@ class Names:
     has_zones: bool
     records: list[RecordSet]
     # The other edges' addresses in the mesh.
-    mesh_peers: list[str]
+    mesh_peers: dict[str, str]
     # The other edges that have a name server, and so publish their readiness.
     reporters: list[str]
     # The database engines that this node has a proxy for, and that a site needs.
     engines: list[str]
     sites: list[Site]
+    # The other edges whose proxy answers a challenge, each with the name that it gives.
+    provers: dict[str, str]
+    # Empty unless this node has one that a site needs.
+    shared_folder: str
 
 
 @dataclass(frozen=True)
@@ -90,13 +96,14 @@ def after_probe(before: Health | None, has_answered: bool) -> Health:
     return Health(before.is_up, before.contradictions + 1)
 
 
-def usable(names: Names, up: Set[Address]) -> list[Address]:
-    """The addresses to hand out. If no edge is up, that is all of them: a doubtful answer is better than none."""
+def usable(names: Names, up: Set[Address], foreign: Set[Address]) -> list[Address]:
+    """The addresses to hand out. If no edge is up, all but the foreign ones: a doubtful answer is better than none."""
+    candidates = [it for it in names.edges if it not in foreign]
     alive = {address.node for address in up}
     # If no other node answers over IPv6 (or IPv4), the fault may be this node's own.
     proven = {address.kind for address in up if address.node != names.node}
     unproven = {it for it in names.edges if it.node in alive and it.node != names.node and it.kind not in proven}
-    return [it for it in names.edges if it in up or it in unproven] or names.edges
+    return [it for it in candidates if it in up or it in unproven] or candidates
 
 
 def unreachable_majority(names: Names, up: Set[Address]) -> list[Address]:
@@ -110,21 +117,35 @@ def unreachable_majority(names: Names, up: Set[Address]) -> list[Address]:
     return [it for it in names.edges if it.node in absent] if 2 * len(absent) > len(nodes) else []
 
 
-def passing(check: str, addresses: list[Address], reports: Mapping[str, Readiness]) -> list[Address]:
-    """Omits the nodes that fail the check, if another passes it. Otherwise the fault may be shared, and all stay."""
-    results = [reports.get(it.node, {}).get(check) for it in addresses]
-    return [it for it, result in zip(addresses, results, strict=True) if result is not False] if any(results) else addresses
+def ready_nodes(checks: Sequence[str], nodes: Set[str], reports: Mapping[str, Readiness]) -> Set[str]:
+    """Omits the nodes that fail a check, if another passes it. Otherwise the fault may be shared, and all stay."""
+    for check in checks:
+        results = {node: reports.get(node, {}).get(check) for node in nodes}
+        if any(results.values()):
+            nodes = {node for node, result in results.items() if result is not False}
+    return nodes
+
+
+def passing(checks: Sequence[str], addresses: list[Address], reports: Mapping[str, Readiness]) -> list[Address]:
+    ready = ready_nodes(checks, {it.node for it in addresses}, reports)
+    return [it for it in addresses if it.node in ready]
+
+
+def agent_answer(question: str, reports: Mapping[str, Readiness]) -> str:
+    """Whether HAProxy may use an instance. It asks with the instance's node, all the site's nodes, and the checks."""
+    match question.split():
+        case [node, nodes, checks] if node not in ready_nodes(checks.split(","), {*nodes.split(",")}, reports):
+            return "down #its node is not ready"
+    return "up"
 
 
 def ready_for(site: Site, addresses: list[Address], reports: Mapping[str, Readiness]) -> list[Address]:
     """The addresses for a site. A node that is cut off stays if only it reaches the site's instances or its database."""
-    connected = {it.node for it in passing(MESH, addresses, reports)}
+    connected = {it.node for it in passing([MESH], addresses, reports)}
     cut_off = {it.node for it in addresses} - connected
     if site.nodes and cut_off.issuperset(site.nodes):
         addresses = [it for it in addresses if it.node in site.nodes]
-    for check in [*site.engines, MESH]:
-        addresses = passing(check, addresses, reports)
-    return addresses
+    return passing([*site.needs, MESH], addresses, reports)
 
 
 def readiness_text(readiness: Readiness) -> str:
@@ -136,13 +157,13 @@ def parse_readiness(text: str) -> Readiness:
 
 
 def zones(
-    names: Names, up: Set[Address], stranded: Sequence[DatabaseSite], reports: Mapping[str, Readiness]
+    names: Names, up: Set[Address], foreign: Set[Address], stranded: Sequence[DatabaseSite], reports: Mapping[str, Readiness]
 ) -> Mapping[str, list[str]]:
-    """The records of each zone, without SOA and NS. `reports` has each node's readiness."""
-    alive = usable(names, up)
-    usual = passing(MESH, alive, reports)
+    """The records of each zone, without SOA and NS. `foreign` addresses gave a wrong proof."""
+    alive = usable(names, up, foreign)
+    usual = passing([MESH], alive, reports)
     by_site = {site.name: ready_for(site, alive, reports) for site in names.sites}
-    elsewhere = unreachable_majority(names, up)
+    elsewhere = [it for it in unreachable_majority(names, up) if it not in foreign]
     by_site |= {site.name: elsewhere for site in stranded if elsewhere}
     # With a wildcard, a name server that has missed a roll answers for a new site too.
     answers = {"*": usual} | {name: addresses for name, addresses in by_site.items() if addresses != usual}

@@ -1,8 +1,9 @@
-"""The probes of the edges, the mesh and the databases."""
+"""The probes of the edges, the mesh, the databases, the shared folder and Swarm."""
 
 import os
 import re
 import socket
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import cycle, islice
@@ -12,9 +13,11 @@ from . import plan
 
 # Seconds between two probes of an address, and for each step of a probe.
 INTERVAL = 3
+LONGEST_RESPONSE = 2048
 # Each engine's port, and what makes it send a byte. PostgreSQL answers an SSLRequest.
 GREETINGS = {"mariadb": (3306, b""), "postgresql": (5432, bytes.fromhex("0000000804d2162f"))}
 PROXY_READINESS = Path("/run/windlass-db-proxy/readiness")
+SWARM_SETTLED = Path("/run/windlass-stacks.settled")
 # What follows a DNS query's ID: no flags and one question. What follows its name: type TXT, class IN.
 QUERY_HEADER = bytes.fromhex("0000 0001 0000 0000 0000")
 QUERY_TYPE = bytes.fromhex("0010 0001")
@@ -30,6 +33,47 @@ def edge_answers(address: plan.Address) -> bool:
             connection.recv(1)
         return True
     return False
+
+
+def challenge(address: str, text: str) -> str | None:
+    """The start of the HTTP response; empty if the connection was refused or closed, and None if nothing came in time."""
+    request = f"GET / HTTP/1.0\r\nHost: windlass.invalid\r\nUser-Agent: windlass\r\nWindlass-Challenge: {text}\r\n\r\n"
+    response = b""
+    try:
+        with socket.create_connection((address, 80), timeout=INTERVAL) as connection:
+            connection.sendall(request.encode())
+            # A stranger's server may send slowly or without end.
+            deadline = time.monotonic() + INTERVAL
+            while len(response) < LONGEST_RESPONSE and time.monotonic() < deadline and (chunk := connection.recv(1024)):
+                response += chunk
+    except ConnectionError:
+        pass
+    except OSError:
+        if not response:
+            return None
+    return response.decode("ascii", "replace")
+
+
+def is_mounted(folder: str) -> bool:
+    """Whether a shared file system answers. GlusterFS fails without a majority of its bricks, and may hang before that."""
+    with suppress(OSError):
+        os.statvfs(folder)
+        return os.path.ismount(folder)
+    return False
+
+
+def swarm_has_settled() -> bool:
+    """Whether Swarm will leave this node's containers alone. Each call is a query to its leader."""
+    try:
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(INTERVAL / 2)
+            connection.connect(str(SWARM_SETTLED))
+            return connection.recv(3) == b"yes"
+    # An earlier version of stacks does not listen.
+    except (ConnectionRefusedError, FileNotFoundError):
+        return True
+    except OSError:
+        return False
 
 
 def database_greets(engine: str, proxy: str) -> bool:

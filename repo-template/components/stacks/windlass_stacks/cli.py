@@ -25,7 +25,7 @@ from .roll import deploy, manual, new_machine, pauses
 from .status import crashes, logs, queries, release, status, usage
 from .status.socket import serve as serve_status
 from .storage import consent
-from .swarm import jobs
+from .swarm import jobs, settled
 from .swarm.spec import STACK
 
 STEPS = {
@@ -164,6 +164,7 @@ def _run(arguments: argparse.Namespace) -> int:
         case "follow":
             threading.Thread(target=crashes.follow, daemon=True).start()
             threading.Thread(target=serve_status, daemon=True).start()
+            threading.Thread(target=settled.serve, daemon=True).start()
             threading.Thread(target=ports.follow, daemon=True).start()
             threading.Thread(target=archive.follow, daemon=True).start()
             signal.signal(signal.SIGTERM, ports.stop_following)

@@ -335,6 +335,7 @@ impl NewMachine {
         for (_, PublicAddress { dialled, listen }) in &draft.public {
             if let Some(held) = listen {
                 notes.push(format!("{name} is behind NAT: {dialled} leads to {held}."));
+                notes.push(format!("If {dialled} is not a static address, attach one first: some providers give a stopped machine's address to another customer."));
             }
             if draft.is_edge && dialled.is_ipv6() && self.inspection.arrival.is_ipv4() {
                 notes.push(format!("{dialled} was not tested from outside. If it is unreachable, remove it from nodes/{name}.yaml."));
