@@ -6,6 +6,9 @@ vars:
   users: []
   sysctl:
     net.ipv4.tcp_syncookies: 1
+    # TCP doubles its pauses up to two minutes, so services would miss a returned node for that long. They reconnect instead.
+    net.ipv4.tcp_retries2: 7
+    net.ipv4.tcp_syn_retries: 4
     net.ipv4.conf.all.accept_redirects: 0
     net.ipv4.conf.all.send_redirects: 0
     # An interface's own value is enough to allow redirects. The `-` ignores an interface that has just gone.
