@@ -16,6 +16,6 @@ mapfile -t sources < <({
     # Installed programs have no suffix. The one of consul-dns has no type annotations.
     git grep -lE '^#!.*python' -- repo-template ':!*.tera' ':!*.yaml' ':!repo-template/components/consul-dns'
 } | sort -u)
-"$tools/bin/ruff" check --quiet --no-cache "${sources[@]}" tests/components tests/packets tests/lab/images worker/catalog/examples
-"$tools/bin/ruff" format --quiet --no-cache --check "${sources[@]}" tests/components tests/packets tests/lab/images worker/catalog/examples
+"$tools/bin/ruff" check --quiet --no-cache "${sources[@]}" tests/components tests/tests/onboarding/faults tests/packets tests/lab/images worker/catalog/examples
+"$tools/bin/ruff" format --quiet --no-cache --check "${sources[@]}" tests/components tests/tests/onboarding/faults tests/packets tests/lab/images worker/catalog/examples
 "$tools/bin/mypy" --strict --python-version 3.11 --scripts-are-modules --no-error-summary --cache-dir "$tools/cache" "${sources[@]}"

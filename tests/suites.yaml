@@ -1419,6 +1419,19 @@ suites:
       - worker/service/src/notify/claims.rs
       - worker/service/src/notify/failover.rs
 
+  - name: faults
+    image: bare
+    on_demand: true
+    needs: [authority, package]
+    tests:
+      - "windlass-tests::e2e onboarding::faults::"
+    inputs:
+      - repo-template/components/dns-failover/
+      - repo-template/components/gluster/
+      - tests/lab/delay.py
+      - tests/tests/onboarding/faults
+      - worker/service/src/notify/failover.rs
+
   - name: component-update
     image: stack
     needs: [authority]

@@ -4,6 +4,7 @@ mod application;
 mod cloudflare;
 mod component_update;
 mod dns_failover;
+mod faults;
 mod frameworks;
 mod growth;
 mod lifetime;

@@ -56,8 +56,8 @@ pub(super) fn create(lab: u8) -> Result<()> {
     )
 }
 
-/// Removes an interface that a killed node may have left. The kernel removes it as well, with the
-/// node's namespace, but only some time later.
+/// Removes a node's interface, if it has one. The kernel removes it as well, with the node's
+/// namespace, but only some time after the node has ended.
 pub(super) fn forget(lab: u8, node: &str) -> Result<()> {
     let (ns, interface) = (namespace(lab), interface(lab, node));
     let is_left = || -> Result<bool> {

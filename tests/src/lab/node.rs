@@ -25,7 +25,8 @@ use super::spec::{Base, Disk, LabSpec, NodeSpec};
 use super::wait::wait_until;
 
 const START: Duration = Duration::from_secs(60);
-const STOP: Duration = Duration::from_secs(30);
+/// systemd waits 90 seconds for a unit that does not stop.
+const STOP: Duration = Duration::from_secs(150);
 /// Tells a container's init to halt: SIGRTMIN+3.
 const HALT: &str = "-37";
 
@@ -276,6 +277,8 @@ impl Node {
 
     /// Cuts its power. What it had written stays written.
     pub fn kill(&self) -> Result<()> {
+        // Its network namespace outlives its processes, and would close and refuse connections.
+        network::forget(self.lab, &self.name)?;
         self.cgroup()?.kill()
     }
 

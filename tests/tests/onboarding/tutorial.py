@@ -1,7 +1,8 @@
 """tutorial.py RESULTS STEP: follows docs/guide.md and some task pages in the owner's shell.
 
 A step is a command of a page, such as `guide-8.2`, or a function of tutorial.sh. It ends the run only if the later
-steps need it. `compare` reports all other failures, and needs no lab. `from STEP` lists the steps from there on.
+steps need it. `compare` reports all other failures, and needs no lab. `from STEP` lists the steps from there on,
+and `cluster` those that build the cluster.
 """
 
 import json
@@ -31,6 +32,8 @@ STORY = """
     power_off_primary leaves_dns takes_orders_again had_one_alert_of_it
     stop_ordering has_every_order has_archive serves_both runs_a_worker has_enough_memory compare
 """
+# The steps that the tutorial's cluster cannot do without.
+CLUSTER = "begin guide-1 soak_briefly guide-2 guide-3 guide-4 guide-5 guide-7.1 guide-7.2 guide-8 guide-9"
 ESSENTIAL = {"begin", "soak_briefly", "add_archive", "start_ordering", "lead_on_vps1", "power_off_primary", "update"}
 COMMANDS = {
     command.step: command
@@ -46,13 +49,18 @@ OVERWRITTEN = re.compile(rb"[^\r\n]*\r(?![\r\n])")
 CTRL_C = b"\x03"
 
 
-def steps() -> list[str]:
+def expand(story: str) -> list[str]:
     """A function's later calls get a number, so that every step has its own name."""
     found: list[str] = []
-    for word in STORY.split():
+    for word in story.split():
         calls = sum(step.partition(".")[0] == word for step in found)
         typed = [step for step in COMMANDS if re.match(rf"{re.escape(word)}([-.]|$)", step)]
         found += typed or [f"{word}.{calls + 1}" if calls else word]
+    return found
+
+
+def steps() -> list[str]:
+    found = expand(STORY)
     if untyped := COMMANDS.keys() - found:
         sys.exit(f"STORY lacks {', '.join(sorted(untyped))}")
     return found
@@ -168,20 +176,27 @@ def with_example_addresses(text: str) -> str:
     return text
 
 
+def empty(results: Path) -> None:
+    shutil.rmtree(results, ignore_errors=True)
+    results.mkdir(parents=True)
+
+
 def list_steps(results: Path, words: str) -> None:
     """`update,guide-9.1` runs the first step once, and continues from the second."""
     *extra, first = words.split(",")
     if first not in steps():
         sys.exit(f"there is no step {first}. There are: {' '.join(steps())}")
     if first == "begin":
-        shutil.rmtree(results, ignore_errors=True)
-        results.mkdir(parents=True)
+        empty(results)
     print(*extra, *steps()[steps().index(first) :])
 
 
 def main(results: Path, step: str, *arguments: str) -> None:
     if step == "from":
         list_steps(results, *arguments)
+    elif step == "cluster":
+        empty(results)
+        print(*expand(CLUSTER))
     elif step == "compare":
         Run(results).compare()
     else:

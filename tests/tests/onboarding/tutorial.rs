@@ -30,19 +30,21 @@ fn its_cluster_loses_two_nodes_and_no_order() -> Result<()> {
         }
         Err(_) => (boot()?, "begin".to_owned()),
     };
-    let steps = drive(&owner, &format!("from {from}"))?.ended(0).out;
+    let steps = drive(&owner, RESULTS, &format!("from {from}"))?
+        .ended(0)
+        .out;
     for step in steps.split_whitespace() {
-        if drive(&owner, step)?.code != Some(0) {
-            save_journals(&owner.lab)?;
+        if drive(&owner, RESULTS, step)?.code != Some(0) {
+            save_journals(&owner.lab, RESULTS)?;
             let lab = owner.lab.number();
             bail!("see {RESULTS}; a kept lab continues with WINDLASS_TUTORIAL_FROM={lab}:{step}");
         }
         carry_out_request(&mut owner)?;
     }
-    save_journals(&owner.lab)
+    save_journals(&owner.lab, RESULTS)
 }
 
-fn boot() -> Result<Owner> {
+pub(super) fn boot() -> Result<Owner> {
     let owner = Owner::boot(&LabSpec {
         base: Base::Bare,
         disk: Disk::Host,
@@ -57,15 +59,15 @@ fn boot() -> Result<Owner> {
     Ok(owner)
 }
 
-fn rent(owner: &Owner, name: &str) -> Result<()> {
+pub(super) fn rent(owner: &Owner, name: &str) -> Result<()> {
     let node = owner.lab.node(name);
     let packages = format!("{PACKAGES} {DNS_PACKAGES} {SERVICES}");
     rent_nearby(owner, node, &packages)?;
     application::offer_base_image(node)
 }
 
-fn drive(owner: &Owner, step: &str) -> Result<Said> {
-    owner.runs(&format!("python3 -B {DRIVER} {RESULTS} {step}"))
+pub(super) fn drive(owner: &Owner, results: &str, step: &str) -> Result<Said> {
+    owner.runs(&format!("python3 -B {DRIVER} {results} {step}"))
 }
 
 /// Does what a step has asked of the provider's console.
@@ -89,10 +91,10 @@ fn carry_out_request(owner: &mut Owner) -> Result<()> {
     }
 }
 
-fn save_journals(lab: &Lab) -> Result<()> {
+pub(super) fn save_journals(lab: &Lab, results: &str) -> Result<()> {
     for node in lab.nodes().iter().filter(|node| node.is_running()) {
         let journal = node.sh("journalctl --no-pager")?;
-        fs::write(format!("{RESULTS}/{}.log", node.name()), journal)?;
+        fs::write(format!("{results}/{}.log", node.name()), journal)?;
     }
     Ok(())
 }

@@ -23,9 +23,12 @@ pub(super) fn rent_nearby(owner: &Owner, node: &Node, packages: &str) -> Result<
         owner.home.join(".resolv.conf"),
         node.root().join("etc/resolv.conf"),
     )?;
-    // nspawn covers this file, which keeps the worker's sandbox from mounting /proc.
-    node.sh("umount /proc/kmsg")?;
-    Ok(())
+    uncover_kmsg(node)
+}
+
+/// nspawn covers this file at each boot, which keeps the worker's sandbox from mounting /proc.
+pub(super) fn uncover_kmsg(node: &Node) -> Result<()> {
+    node.sh("umount /proc/kmsg").map(drop)
 }
 
 pub(super) fn rent(owner: &Owner, node: &Node, packages: &str) -> Result<SlowLink> {
