@@ -132,7 +132,7 @@ offers:
   unauthenticated: [{ port: 8404 }]
   request_counters: [{ command: /usr/local/lib/windlass/haproxy/count-requests }]
   # For dns-failover, whose probes cannot speak the PROXY protocol.
-  edge_proofs: [{ when: &proves 'not vars.proxy_protocol and [n for n in nodes if "dns-failover" in n.roles] | length > 0', header: Windlass-Challenge }]
+  edge_proofs: [{ when: 'not vars.proxy_protocol and [n for n in nodes if "dns-failover" in n.roles] | length > 0', header: Windlass-Challenge }]
 
 packages: [haproxy, openssl, socat]
 units: [haproxy]
@@ -147,7 +147,9 @@ files:
     when: '[r for r in routes if r.port and r.port in stack_ports and r.health?.path == "/"] | length > 0'
     path: /etc/haproxy/rest.lua
     source: rest.lua
-  - { path: /etc/haproxy/machine.lua, source: machine.lua, when: *proves }
+  - path: /etc/haproxy/machine.lua
+    when: '[o for o in offers.edge_proofs | default(value=[]) if o.node == node.name] | length > 0'
+    source: machine.lua
   - { path: /usr/local/lib/windlass/haproxy/count-requests, source: count-requests.sh, mode: "0755" }
   - { path: /usr/local/lib/windlass/haproxy/count-requests.awk, source: count-requests.awk }
   - path: /etc/haproxy/hosts.map

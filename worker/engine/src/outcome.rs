@@ -304,12 +304,6 @@ impl Outcome {
     pub fn waits_for_action(&self) -> bool {
         matches!(self, Self::RolledBack { failure, .. } if failure.waits())
     }
-
-    /// The same where only unreachable nodes could not go back.
-    pub fn waits_without_nodes(&self) -> bool {
-        matches!(self, Self::Stuck { nodes, failure: Some(failure) }
-            if failure.waits() && nodes.iter().all(StuckNode::is_silent))
-    }
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ faults.rs carries out each line `console: ACTION NODE`, and answers it.
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 import time
@@ -19,16 +20,16 @@ from sequence import HARMLESS, NODES, TIMED, Fault, parse
 from tutorial import SCRIPT, Run
 from visitors import Visitors, visit
 
-DEFAULT = "pause primary 5s, bad-link primary 60s, 1:3"
+DEFAULT = "pause primary 5s, bad-link primary 60s, 5:3"
 ALERTS = Path.home() / "host/messages"
 DOCKERFILE = Path("stacks/shop/app/Dockerfile")
 DELAY = SCRIPT.parents[2] / "lab/delay.py"
 PATIENCE_SECONDS = 600
 # The seconds for which orders are frequent and the phases are timed.
 MEASURED = 45
-# What an order needs, each as a command on a surviving node.
+# What an order needs, each as a command on a surviving node. The address is that of the database proxy.
 PHASES = {
-    "database": "timeout 4 windlass-postgresql psql -qAtX -d shop -c \"SELECT pg_logical_emit_message(true, 'probe', '')\"",
+    "database": "timeout 3 psql -h 198.19.33.1 -qAtX -d shop -c \"SELECT pg_logical_emit_message(true, 'probe', '')\"",
     "files": "cd /srv/shared/shop/receipts && echo >.probe && sync .probe && rm .probe",
 }
 
@@ -55,7 +56,7 @@ def time_phase(node: str, command: str) -> subprocess.Popen[str]:
     """Prints the time of each success."""
     loop = f"""end=$(($(date +%s) + {MEASURED})); while :; do
         if ({command}) >/dev/null 2>&1; then date +%s.%N; [ "$(date +%s)" -lt $end ] || exit; fi; sleep 0.5; done"""
-    return subprocess.Popen(ssh(node, loop), stdout=subprocess.PIPE, text=True)
+    return subprocess.Popen(ssh(node, f"windlass-postgresql exec sh -c {shlex.quote(loop)}"), stdout=subprocess.PIPE, text=True)
 
 
 def is_ready(node: str) -> bool:

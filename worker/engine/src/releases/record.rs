@@ -94,8 +94,6 @@ impl TrialVerdict {
             Outcome::RolledBack { kept, .. } if !kept.is_empty() => Some(Self::Stopped),
             Outcome::RolledBack { .. } if outcome.waits_for_action() => Some(Self::Waits),
             Outcome::RolledBack { .. } => Some(Self::Failed),
-            // Without a verdict, the node's own rollback would count as a failure when it returns.
-            _ if outcome.waits_without_nodes() => Some(Self::Waits),
             _ => None,
         }
     }

@@ -386,7 +386,7 @@ impl RollState {
         }
     }
 
-    /// An application cannot cut a node off, so its release is tried again without that node.
+    /// An application cannot cut a node off, so its release is tried again if the node returns.
     fn wait_for_lost_nodes(&mut self, plan: &Plan) {
         let is_lost = |node: &NodeRoll| {
             let doubt = node.doubt.as_ref();
@@ -403,14 +403,7 @@ impl RollState {
         }
     }
 
-    fn may_have_release(&self, plan: &Plan, name: &NodeName) -> bool {
-        let drains = plan.turns.get(name).is_some_and(|it| !it.drain.is_empty());
-        let phase = self.nodes.get(name).map(|node| node.phase);
-        !drains || phase >= Some(TurnPhase::Drained)
-    }
-
     fn given_up(&mut self, plan: &Plan, name: &NodeName) {
-        self.wait_for_lost_nodes(plan);
         let doubt = self.nodes.get(name).and_then(|node| node.doubt.clone());
         let (why, attempts) =
             doubt.map_or_else(Default::default, |own| (own.message, own.attempts));
@@ -419,7 +412,7 @@ impl RollState {
         failure.causes = blame::of_turn(plan, name);
         failure.attempts = attempts;
         // The release may have brought the node down, and a retry would bring down the next one.
-        if self.may_have_release(plan, name) {
+        if ApplicationRoll::of(plan).is_some() {
             self.failure.take_if(|earlier| earlier.waits());
         }
         self.failure.get_or_insert(failure);

@@ -389,10 +389,7 @@ fn stuck(nodes: &[StuckNode], failure: Option<&RollFailure>) -> Message {
     let mut message = Message::new(Level::Trouble, headline);
     // The first failure may be that a node is stuck, which is said already.
     let is_known = |failure: &&RollFailure| {
-        failure.is_cancelled()
-            || nodes
-                .iter()
-                .any(|stuck| stuck.why == failure.message || failure.waits() && stuck.is_silent())
+        failure.is_cancelled() || nodes.iter().any(|stuck| stuck.why == failure.message)
     };
     if let Some(failure) = failure.filter(|failure| !is_known(failure)) {
         let text = Text::from("What failed first: ");

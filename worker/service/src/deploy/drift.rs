@@ -2,7 +2,7 @@
 //! because a roll may begin beside it: a difference leads to a sweep in the cluster's own lane,
 //! which checks again before it acts.
 
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_model::codes::{nodes, plan};
 
 use super::report::Reports;
@@ -65,8 +65,10 @@ pub(crate) fn leaves_behind(outcome: &Outcome) -> bool {
         Outcome::Refused { findings } => findings
             .iter()
             .any(|it| [nodes::UNREACHABLE, plan::UNFINISHED].contains(&it.code)),
-        Outcome::Stuck { .. } => outcome.waits_without_nodes(),
-        Outcome::RolledBack { .. } | Outcome::Overtaken { .. } | Outcome::TakenBack { .. } => false,
+        Outcome::Stuck { .. }
+        | Outcome::RolledBack { .. }
+        | Outcome::Overtaken { .. }
+        | Outcome::TakenBack { .. } => false,
     }
 }
 

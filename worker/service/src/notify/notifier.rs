@@ -11,7 +11,6 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use windlass_adapters::ports::SharedStore;
-use windlass_adapters::queue::QueueBackendExt as _;
 use windlass_adapters::store::notifications::{NotificationBatch, StoreExt as _};
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::{ClusterName, NodeName};
@@ -29,12 +28,12 @@ use crate::overview::ClusterOverview;
 use crate::overview::deployment::is_deploying;
 use crate::overview::known::KnownCluster;
 use crate::periodic::PeriodicTask;
-use crate::roll::rolling_task::BOOT_ID;
 use crate::worker_state::Api;
 
 const POLL: Duration = Duration::from_secs(2);
 /// A pause between two polls of this length means that the machine was frozen.
 const FROZEN: SignedDuration = SignedDuration::from_secs(15);
+const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 /// The brokers count too, because workers start before the commit with their roles is rolled.
 const PEER_ROLES: [&str; 2] = ["windlass-worker", "rabbitmq"];
 
@@ -241,7 +240,8 @@ impl Notifier {
         let subscription = (audience.cluster.clone(), cluster.clone());
         let reviewed = self.reviewed.entry(subscription).or_insert(now);
         let is_review = !backlog.needs_broker(has_delivered);
-        if is_review && (now.duration_since(*reviewed).abs() < REVIEW || self.api.queue.is_away()) {
+        let is_away = self.api.live.surveys().get(cluster).broker_away.is_some();
+        if is_review && (is_away || now.duration_since(*reviewed).abs() < REVIEW) {
             return Ok(Vec::new());
         }
         *reviewed = now;

@@ -127,8 +127,6 @@ async fn a_node_that_dies_holds_an_application_roll_up_for_minutes_only() {
     let outcome = roll(&world, plan, "drain b", &["b"], 99_999).await;
     assert_eq!(outcome.word(), "stuck");
     assert!(began.elapsed() < Duration::from_secs(600));
-    let message = "the worker lost contact with b during the roll";
-    assert_waits(&world, &outcome, message);
 }
 
 #[tokio::test(start_paused = true)]
@@ -155,6 +153,11 @@ async fn no_cut_at_any_call_quarantines_an_application() {
             let world = RollFixture::new(None);
             let mut plan = of_application(world.plan());
             plan.timing.progress_deadline = progress_deadline;
+            // As in a real roll, so that the node returns before it is given up.
+            plan.timing.healthy_deadline = 300;
+            for turn in plan.turns.values_mut() {
+                turn.forward[0].timeout = 7 * 24 * 3600;
+            }
             world.fleet.set_fault(call, Fault::Cut);
             let outcome = world.roll_unjournaled(plan).await;
             assert!(!outcome.quarantines(), "call {call}: {outcome:?}");
