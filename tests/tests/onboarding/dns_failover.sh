@@ -166,6 +166,7 @@ strangers() {
     define '' '' ''
     boot
     # vps3 goes back to a release without the proof.
+    # shellcheck disable=SC2016 # the node expands it
     on 3 sh -c 'sed /windlass-challenge/d /etc/haproxy/haproxy.cfg >/run/earlier.cfg &&
         haproxy -f /run/earlier.cfg -p /run/haproxy.pid -st "$(cat /run/haproxy.pid)"'
     curl -sSi --http1.0 -H 'Windlass-Challenge: guess' http://192.0.2.1 >recorded
