@@ -151,15 +151,15 @@ rent_address() {
     ip address add "192.0.2.$1/24" dev internet
     on 2 ip neighbour flush all
     "${@:2}" &>/dev/null &
-    within 30 "*another machine than vps$1 answers at 192.0.2.$1*" cat vps2.log
+    within 30 "*another machine than vps$1 answers at 192.0.2.$1*" cat follower.log
 }
 
 restart_follower() {
     on 2 pkill --pidfile /run/follow.pid
     within 10 '' on 2 ss -Hltn sport 8407
-    : >vps2.log
-    on 2 sh -c 'echo $$ >/run/follow.pid && exec windlass-dns-failover follow' >>vps2.log 2>&1 &
-    within 30 '*not responding*' cat vps2.log
+    rm -f follower.log
+    on 2 sh -c 'echo $$ >/run/follow.pid && exec windlass-dns-failover follow' >follower.log 2>&1 &
+    within 30 '*not responding*' cat follower.log
 }
 
 strangers() {
@@ -185,7 +185,7 @@ strangers() {
     ip link set mesh3 down
     rent_address 3 python3 -m http.server --bind 192.0.2.3 80
     on 2 pkill -STOP --pidfile /run/haproxy.pid
-    within 30 '*not responding: vps2 (192.0.2.2)*' cat vps2.log
+    within 30 '*not responding: *vps2 (192.0.2.2)*' cat follower.log
     within 5 2 edges 192.0.2.2 www.failover.example.org
 
     ip address delete 192.0.2.1/24 dev internet
@@ -251,9 +251,9 @@ cut_off() {
     for address in 198.19.33.2 10.83.0.1; do ip address add $address dev lo; done
     haproxy -f /etc/windlass/db-proxy/haproxy.cfg &>proxy.log &
     within 30 '*one,BACKEND*,DOWN,*' socat 'EXEC:echo show stat!!STDOUT' UNIX:/run/windlass-db-proxy/stats
-    within 30 '"mariadb=down mesh=down"' readiness 192.0.2.11 site.cluster.example.org
+    within 30 '"mariadb=down mesh=down shared=down"' readiness 192.0.2.11 site.cluster.example.org
     python3 -m http.server 4569 &>/dev/null &
-    within 30 '"mariadb=up mesh=down"' readiness 192.0.2.11 site.cluster.example.org
+    within 30 '"mariadb=up mesh=down shared=down"' readiness 192.0.2.11 site.cluster.example.org
 }
 
 "$2"
