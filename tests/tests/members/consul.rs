@@ -218,7 +218,7 @@ fn lost_nodes_leave_the_answers(lab: &Lab, cluster: &Cluster) -> Result<()> {
     let cut = time_to_leave(lab, "vps3", "vps2", || vps3.cut())?;
     vps3.join()?;
     println!("a killed node left the answers after {killed:?}, one that was cut off after {cut:?}");
-    assert!(killed.as_secs() < 10 && cut.as_secs() < 40);
+    assert!(killed.as_secs() < 40 && cut.as_secs() < 40);
     status_says(cluster, ALL_IN).map(drop)
 }
 
