@@ -195,7 +195,9 @@ fn updated_stack(archive: &str) -> (Checkout, String) {
 
 #[test]
 fn the_update_of_the_whole_stack_by_one_release_can_be_reviewed() {
-    let (_, diff) = updated_stack("07-0.5.0.tar.gz");
+    let releases = root().join("worker/catalog/releases").read_dir().unwrap();
+    let latest = releases.map(|entry| entry.unwrap().file_name()).max();
+    let (_, diff) = updated_stack(latest.unwrap().to_str().unwrap());
     assert!(diff.lines().count() <= 300, "{diff}");
 }
 
@@ -223,8 +225,17 @@ fn the_update_of_the_whole_stack_hides_no_edit() {
             "stacks 0.4.0 → ",
         ],
     );
-    // The three edits unfold only their own files.
-    assert!(said.lines().count() <= alone.lines().count() + 75, "{said}");
+    // The edits unfold only their own program and command.
+    let is_heading = |line: &&str| line.contains(" on ") && !line.starts_with([' ', '+', '-']);
+    let unfolded: Vec<&str> = (said.lines().filter(is_heading))
+        .filter(|line| !line.starts_with(char::is_numeric) && !alone.contains(line))
+        .filter_map(|line| line.split(' ').next())
+        .collect();
+    assert_eq!(
+        unfolded,
+        ["/usr/local/sbin/windlass-gluster", "state"],
+        "{said}"
+    );
     // The revert moves our modules back, which does not count as removing them.
     checkout.commit();
     checkout.sh("git revert --no-commit HEAD; sed -i 's/^policy:$/&\\n  limits: { files: 20% }/' cluster.yaml; grep -q 20% cluster.yaml");
