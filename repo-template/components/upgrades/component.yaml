@@ -26,6 +26,7 @@ files:
   - { path: /usr/local/lib/windlass-upgrade/postgresql.sh, source: postgresql.sh }
   - { path: /usr/local/lib/windlass-upgrade/release.sh, source: release.sh }
   - { path: /usr/local/lib/windlass-upgrade/services.sh, source: services.sh }
+  - { path: /usr/local/lib/windlass-upgrade/sources.sh, source: sources.sh }
   - path: /etc/windlass/upgrades.conf
     content: |
       may_reboot={{ vars.reboot }}
