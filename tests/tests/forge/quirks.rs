@@ -1,8 +1,9 @@
 //! Where a forge behaves otherwise than its interface suggests.
 
 use serde_json::json;
+use windlass_adapters::forge::ForgeClientExt as _;
 use windlass_adapters::ports::forge::{ForgeReader as _, ForgeWriter as _};
-use windlass_report::preview::status_waiting;
+use windlass_report::preview::{CommitState, CommitStatus, status_waiting};
 use windlass_tests::forge::{ForgeKind, Instead};
 
 use super::clients::with_request;
@@ -33,6 +34,23 @@ async fn a_note_counts_as_edited_unless_gitlab_reports_no_editor() {
         let comment = client.comment(12, id).await.unwrap().unwrap();
         assert!(fake.state().instead.is_none());
         assert_eq!(comment.is_edited(), is_edited, "{body}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_overtaken_status_fails_no_pipeline_at_gitlab() {
+    for (flavour, expected) in [
+        (ForgeKind::GitLab, "canceled"),
+        (ForgeKind::GitHub, "error"),
+    ] {
+        let (fake, client, head) = with_request(flavour);
+        let status = CommitStatus {
+            state: CommitState::Error,
+            description: "Superseded by a newer commit".to_owned(),
+            context: "windlass/example/shop".to_owned(),
+        };
+        client.cancel_status(&head, &status, None).await.unwrap();
+        assert_eq!(fake.state().statuses.last().unwrap().state, expected);
     }
 }
 

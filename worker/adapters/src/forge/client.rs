@@ -94,6 +94,20 @@ impl ForgeClient {
         }
     }
 
+    /// Ends a status whose work was overtaken. At GitLab a failure would fail the commit's own
+    /// pipeline, so it is cancelled there. The other forges have no such state.
+    pub async fn cancel_status(
+        &self,
+        commit: &str,
+        status: &CommitStatus,
+        link: Option<&str>,
+    ) -> Result<(), ForgeError> {
+        match &self.0 {
+            Inner::Hub(forge) => forge.set_status(commit, status, link).await,
+            Inner::GitLab(forge) => forge.post_status(commit, "canceled", status, link).await,
+        }
+    }
+
     /// Without a branch, the jobs of all branches and tags count. The worker's own statuses never do.
     pub async fn ci(&self, commit: &str, branch: Option<&str>) -> Result<CiStatus, ForgeError> {
         match &self.0 {

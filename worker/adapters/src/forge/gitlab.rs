@@ -164,6 +164,36 @@ impl ForgeReader for GitLab {
     }
 }
 
+impl GitLab {
+    /// `state` is GitLab's word, and replaces the status's own.
+    pub(super) async fn post_status(
+        &self,
+        commit: &str,
+        state: &str,
+        status: &CommitStatus,
+        link: Option<&str>,
+    ) -> Result<(), ForgeError> {
+        let mut body = json!({
+            "state": state, "description": status.description, "name": status.context,
+        });
+        if let Some(link) = link {
+            body["target_url"] = link.into();
+        }
+        let path = self.at(&format!("statuses/{commit}"));
+        let set = async |body: &Value| self.http.put(Method::POST, &path, body).await;
+        let answer = match set(&body).await {
+            // GitLab does not change the text of a pending status. It has to end before there can
+            // be another.
+            Err(ForgeError::Refused(why)) if why.contains("Cannot transition status") => {
+                set(&json!({ "state": "canceled", "name": status.context })).await?;
+                set(&body).await?
+            }
+            answered => answered?,
+        };
+        answer.map(drop).ok_or_else(|| unseen("the commit"))
+    }
+}
+
 impl ForgeWriter for GitLab {
     async fn write_comment(&self, request: u64, text: &str) -> Result<u64, ForgeError> {
         let path = self.at(&format!("merge_requests/{request}/notes"));
@@ -195,24 +225,7 @@ impl ForgeWriter for GitLab {
             CommitState::Success => "success",
             CommitState::Failure | CommitState::Error => "failed",
         };
-        let mut body = json!({
-            "state": state, "description": status.description, "name": status.context,
-        });
-        if let Some(link) = link {
-            body["target_url"] = link.into();
-        }
-        let path = self.at(&format!("statuses/{commit}"));
-        let set = async |body: &Value| self.http.put(Method::POST, &path, body).await;
-        let answer = match set(&body).await {
-            // GitLab does not change the text of a pending status. It has to end before there can
-            // be another.
-            Err(ForgeError::Refused(why)) if why.contains("Cannot transition status") => {
-                set(&json!({ "state": "canceled", "name": status.context })).await?;
-                set(&body).await?
-            }
-            answered => answered?,
-        };
-        answer.map(drop).ok_or_else(|| unseen("the commit"))
+        self.post_status(commit, state, status, link).await
     }
 
     async fn set_hook(

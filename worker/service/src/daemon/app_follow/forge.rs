@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Result;
-use windlass_adapters::forge::{ForgeAddress, ForgeClient};
+use windlass_adapters::forge::{ForgeAddress, ForgeClient, ForgeClientExt as _};
 use windlass_adapters::ports::forge::{ForgeError, ForgeKind, ForgeReader as _, ForgeWriter as _};
 use windlass_engine::follower::{ReleaseOutcome, ReleaseStage};
 use windlass_model::model::git_address::is_near;
@@ -126,9 +126,13 @@ impl ApplicationForge {
         let link = context
             .public_url(&path)
             .filter(|url| reaches_web_ui(context, url));
-        self.client
-            .set_status(commit, &status, link.as_deref())
-            .await
+        let (client, link) = (&self.client, link.as_deref());
+        match stage {
+            ReleaseStage::Superseded | ReleaseStage::Released(ReleaseOutcome::Replaced) => {
+                client.cancel_status(commit, &status, link).await
+            }
+            _ => client.set_status(commit, &status, link).await,
+        }
     }
 }
 
