@@ -108,15 +108,34 @@ class Locks(WithFolder):
 
 
 class Docker(WithFolder):
-    def test_only_a_patient_call_wakes_a_stopped_daemon(self) -> None:
+    def serve(self, version):
+        """Returns the list of the paths that are requested."""
+        paths = []
+
         class Daemon(socketserver.StreamRequestHandler):
             def handle(self) -> None:
+                method, path, _ = self.rfile.readline().decode().split()
+                paths.append(path)
                 while self.rfile.readline().strip():
                     pass
-                self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"DockerRootDir": "/data"}')
+                body = "" if method == "HEAD" else '{"DockerRootDir": "/data"}'
+                self.wfile.write(f"HTTP/1.0 200 OK\r\nApi-Version: {version}\r\n\r\n{body}".encode())
 
-        self.enterContext(patch.multiple(docker, SOCKET=str(self.folder / "socket"), PID_FILE=self.folder / "pid"))
+        self.enterContext(patch.multiple(docker, SOCKET=str(self.folder / version), PID_FILE=self.folder / "pid"))
         server = self.enterContext(socketserver.UnixStreamServer(docker.SOCKET, Daemon))
-        threading.Thread(target=server.handle_request, daemon=True).start()
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        self.addCleanup(docker._version_prefix.cache_clear)
+        return paths
+
+    def test_only_a_patient_call_wakes_a_stopped_daemon(self) -> None:
+        self.serve("1.45")
         self.assertRaisesRegex(Failure, "it is not running", docker.call, "GET", "/info")
         self.assertEqual(docker.root_folder(), Path("/data"))
+
+    def test_a_newer_daemon_is_asked_in_the_version_of_debian_13(self) -> None:
+        for version, expected in [("1.41", "/info"), ("1.45", "/info"), ("1.53", "/v1.45/info"), ("1.100", "/v1.45/info")]:
+            paths = self.serve(version)
+            docker._version_prefix.cache_clear()
+            docker.root_folder()
+            self.assertEqual(paths, ["/_ping", expected])

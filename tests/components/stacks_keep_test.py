@@ -91,6 +91,15 @@ class Layers(Tables):
                 self.assertEqual(list(guard.sources({})), [])
                 self.assertRaises(StepError, list, guard.sources({}, is_strict=True))
 
+    def test_a_container_of_another_image_store_is_reported_as_unsearched(self):
+        self.enterContext(mock.patch.object(guard, "containers", return_value={"id": NODE.name}))
+        self.enterContext(mock.patch.object(guard, "node", return_value=NODE))
+        inspected = {"Created": "2027-01-01T00:00:00Z", "Config": {"WorkingDir": ""}}
+        for more, warnings in [({}, 1), ({"GraphDriver": {"Data": {"UpperDir": self.layer("")}}}, 0)]:
+            with mock.patch.object(layer.docker, "call", return_value=inspected | more), mock.patch.object(guard.progress, "step") as step:
+                self.assertEqual(list(guard.sources(instance("vps1"))), [])
+                self.assertEqual(step.call_count, warnings)
+
 
 class Plans(Tables):
     def test_only_containers_that_go_are_examined(self):

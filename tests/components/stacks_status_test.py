@@ -13,6 +13,7 @@ from windlass_stacks import definitions, lock
 from windlass_stacks.errors import StepError
 from windlass_stacks.rendered import Server
 from windlass_stacks.status import socket as status_socket, status
+from windlass_stacks.swarm.settled import is_settled
 from windlass_stacks.swarm.spec import SERVICE, STACK
 from windlass_stacks.swarm.verdicts import Problem
 
@@ -41,6 +42,13 @@ class StatusSocket(Tables):
         self.assertEqual([query() for _ in results], [b"0 1.0\n", b"", b"1 1.0: web is not running\n"])
         load.assert_called_with("shop")
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
+
+
+class ReturnedNode(Tables):
+    def test_it_has_settled_once_the_tasks_that_swarm_gave_up_have_ended(self) -> None:
+        for state, tasks, expected in [("ready", "shutdown failed", True), ("ready", "shutdown running", False), ("down", "", False)]:
+            given_up = [{"Status": {"State": it}} for it in tasks.split()]
+            self.assertEqual(is_settled({"Status": {"State": state}}, given_up), expected)
 
 
 class Versions(Tables):

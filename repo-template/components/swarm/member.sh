@@ -30,6 +30,17 @@ start_docker() {
     systemctl restart docker.service
 }
 
+# From version 29, a new Docker takes containerd's image store, in which `stacks` cannot search a container for unsaved data.
+# It stays with overlay2 if that folder is not empty. `containerd-snapshotter: false` in daemon.json would also switch the
+# nodes that have images in the other store, and hide those.
+prefer_overlay2() {
+    ! grep -qsE '"(containerd-snapshotter|storage-driver)"' /etc/docker/daemon.json || return 0
+    ! has_data && [ "$(dockerd --version | sed -E 's/[^0-9]*([0-9]+).*/\1/')" -ge 29 ] || return 0
+    if [ "$(timeout 60 docker info --format '{{.Driver}} {{.Images}} {{.Containers}}')" = 'overlayfs 0 0' ]; then
+        mkdir -p /var/lib/docker/overlay2/l
+    fi
+}
+
 # Restarts Docker, and fails if it cannot load its swarm. Without a leader it can.
 loads_swarm() {
     start_docker || return
@@ -170,6 +181,7 @@ case $1 in
 restart | bootstrap)
     # First, so that a missing address is not taken for damaged data.
     /usr/local/sbin/windlass-docker-ready "$listen"
+    prefer_overlay2
     "$1"
     ;;
 invite)

@@ -5,6 +5,8 @@ import json
 import socket
 import struct
 from collections.abc import Iterator, Mapping
+from contextlib import closing
+from functools import cache
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
@@ -14,6 +16,8 @@ from .errors import Failure
 Json = dict[str, Any]
 SOCKET = "/run/docker.sock"
 PID_FILE = Path("/run/docker.pid")
+# That of Debian 13. Later versions drop fields, and Docker 29 still answers in this one.
+NEWEST_API = (1, 45)
 
 
 class DockerError(Failure):
@@ -35,6 +39,15 @@ def _is_running() -> bool:
     return PID_FILE.exists() and Path("/proc", PID_FILE.read_text().strip() or "0").exists()
 
 
+@cache
+def _version_prefix(timeout: float | None) -> str:
+    """Without a version in the path, the daemon uses its own."""
+    with closing(_Connection("docker", timeout=timeout)) as connection:
+        connection.request("HEAD", "/_ping")
+        own = connection.getresponse().getheader("Api-Version", "0")
+    return "/v{}.{}".format(*NEWEST_API) if tuple(map(int, own.split("."))) > NEWEST_API else ""
+
+
 def request(
     method: str,
     path: str,
@@ -44,7 +57,6 @@ def request(
     timeout: float | None = 30,
     may_start: bool = False,
 ) -> http.client.HTTPResponse:
-    # Without a version in the path, the daemon uses its own.
     target = f"{path}?{urlencode(query)}" if query else path
     headers = {"Content-Type": "application/json"}
     if login:
@@ -54,7 +66,7 @@ def request(
         # The socket belongs to systemd, which would start a stopped Docker, or keep us waiting for one that has crashed.
         if not may_start and not _is_running():
             raise ConnectionRefusedError("it is not running")
-        connection.request(method, target, json.dumps(body) if body else None, headers)
+        connection.request(method, _version_prefix(timeout) + target, json.dumps(body) if body else None, headers)
         response = connection.getresponse()
         if response.status < 400:
             return response

@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass, field, replace
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
+from .. import progress
 from ..builds import peers as build_peers
 from ..definitions import Service, is_rollback, node
 from ..errors import StepError
@@ -78,6 +79,8 @@ def sources(spec: Json, volumes: Sequence[str] = (), is_strict: bool = False) ->
             reply = layer.answer(container) if name == node().name else build_peers.ask(name, message, lambda _text: None)
             if "findings" not in reply:
                 raise StepError(f"{name} has an older copy of the component stacks. Roll out its update first")
+            if not reply.get("is_searched", True):
+                progress.step(keep_plan.warning_of_unsearched(spec, name))
             found = {entry["path"]: Evidence(entry["evidence"]) for entry in reply["findings"]}
         found |= dict.fromkeys(volumes, Evidence.UNNAMED_VOLUME)
         yield from (Source(spec, name, container, Finding(*entry)) for entry in found.items())

@@ -151,7 +151,7 @@ def answer(container_id: str) -> Json:
     created = datetime.fromisoformat(container["Created"]).timestamp()
     layers = _layers(container)
     found = search(layers, created, container["Config"]["WorkingDir"] or "/") if layers else []
-    return {"findings": [asdict(finding) for finding in found]}
+    return {"findings": [asdict(finding) for finding in found], "is_searched": bool(layers)}
 
 
 def sizes(container_id: str, path: str, is_file: bool) -> Iterator[int]:

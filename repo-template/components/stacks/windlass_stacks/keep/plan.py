@@ -247,3 +247,9 @@ def with_copies(spec: Json, keeps: list[Keep], sharing: list[str]) -> tuple[Json
             # Replicas that had their own files may not be able to share them.
             spec["Mode"].get("Replicated", {})["Replicas"] = 1
     return spec, finds_all
+
+
+def warning_of_unsearched(spec: Json, node: str) -> str:
+    stack, service = name_of(spec)
+    cause = f"Docker on {node} does not use overlay2"
+    return f"warning: {stack}: {service} was not searched for data outside its volumes, because {cause}"
