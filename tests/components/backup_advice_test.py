@@ -36,6 +36,11 @@ class Advice(WithMachine):
         self.machine.ok(f"echo b >data/b; {PULL}; rm data/b; {PULL}; ./program accept '*'; {PULL}")
         self.assert_returns(before.name)
 
+    def test_a_rebuild_holds_the_alert_back_for_some_hours(self) -> None:
+        self.machine.ok(f"touch windlass-rebuild; rm data/a; {PULL}; ./program losses")
+        self.machine.fails(f"touch -d '7 hours ago' state/rebuilding/*; {PULL}; ./program losses")
+        self.machine.fails(f"touch state/rebuilding/*; rm windlass-rebuild; {PULL}; ./program losses")
+
     def test_latest_after_a_loss_keeps_the_replaced_files_and_the_snapshot(self) -> None:
         self.machine.ok(f"rm data/a; {PULL}; echo newer >data/b")
         self.assertIn("`before-loss`", self.machine.fails(f"./program extract {self.machine.NAME} '' ''"))

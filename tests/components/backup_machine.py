@@ -21,6 +21,7 @@ sys.path[:0] = [sys.argv[1], "{LIBRARY}"]
 from windlass_backups import system
 
 system.ETC, system.SPOOL, system.STATE, system.RUN = (root / name for name in ("etc", "spool", "state", "run"))
+system.REBUILD_MARK = root / "windlass-rebuild"
 system.PROGRAM = str(root / "program")
 # Version 0.3.0 has no constant for its locks.
 system.open = lambda path, mode: open(root / "run" / Path(path).name, mode)

@@ -100,7 +100,8 @@ def main(words: list[str]) -> int:
             raise Failure(f"the commands are: {', '.join(COMMANDS)}")
         return COMMANDS[words[0]](*words[1:]) or 0
     except NotHere as error:
-        print(printable(error), file=sys.stderr)
+        if str(error):
+            print(printable(error), file=sys.stderr)
         return 75
     except EXPECTED as error:
         print(f"error: {printable(error)}", file=sys.stderr)

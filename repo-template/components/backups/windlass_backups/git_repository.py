@@ -10,8 +10,7 @@ from windlass_lib.errors import NotHere
 from windlass_lib.process import run
 
 from .files import stream
-from .restore.survivors import MARK
-from .system import settings
+from .system import REBUILD_MARK, settings
 
 BARE = Path("/srv/windlass/cluster.git")
 WORKER_CONFIG = Path("/etc/windlass/worker.yaml")
@@ -22,7 +21,7 @@ def _is_watched() -> bool:
     """A repository that the worker has left for a forge is outdated."""
     if not WORKER_CONFIG.exists():
         # An empty snapshot would hide the repository that another worker has, or that a rebuild brings back.
-        if MARK.exists() or len(settings()["workers"]) > 1:
+        if REBUILD_MARK.exists() or len(settings()["workers"]) > 1:
             raise NotHere(f"there is no {WORKER_CONFIG}; run `windlass worker install`, or add git/cluster to `exclude`")
         return False
     return any(str(BARE) in line.partition("#")[0] for line in WORKER_CONFIG.read_text().splitlines())

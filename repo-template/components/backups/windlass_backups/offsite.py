@@ -21,10 +21,9 @@ from windlass_lib.process import run
 from . import datasets, git_repository
 from .datasets import KINDS
 from .errors import ProcessFailure
-from .restore.survivors import MARK
 from .store import store
 from .store.store import Series, Snapshot
-from .system import ETC, STATE, Json, Watchdog, holding, lock, read_json, reading, save_json, settings, workspace
+from .system import ETC, REBUILD_MARK, STATE, Json, Watchdog, holding, lock, read_json, reading, save_json, settings, workspace
 from .units import STAMP, counted
 
 TAG = "--tag=windlass"
@@ -204,7 +203,7 @@ def copy_git() -> None:
     """Keeps the copy's code current between two daily copies. It contacts the repository only after a commit."""
     _configure()
     # The daily copy creates and checks the repository, and keeps other runs out with restic's lock.
-    if MARK.exists() or not _record().exists():
+    if REBUILD_MARK.exists() or not _record().exists():
         return
     with suppress(BlockingIOError), lock("offsite", locks.EXCLUSIVE | locks.AT_ONCE), ExitStack() as copying:
         with reading("store"):
@@ -220,7 +219,7 @@ def copy_git() -> None:
 
 
 def copy() -> None:
-    if MARK.exists():
+    if REBUILD_MARK.exists():
         raise Failure("nothing is copied until `windlass rebuild` or `windlass node replace` has finished")
     with lock("offsite"):
         _copy()

@@ -15,7 +15,7 @@ from .datasets import Dataset
 from .files import inventory, sqlite, stream
 from .galera import backup as galera_backup
 from .servers import dumps
-from .system import Json, settings
+from .system import REBUILD_MARK, Json, settings
 from .wal import member as wal_member
 
 CLEANUP_SECONDS = 10
@@ -58,12 +58,16 @@ def _end_with_connection() -> None:
     os._exit(1)
 
 
+def _state() -> Json:
+    return {"is_rebuilding": REBUILD_MARK.exists()}
+
+
 def _serve_postgresql(request: Json) -> None:
     if "ask" in request:
-        print(json.dumps(wal_member.answer(request)))
+        print(json.dumps(wal_member.answer(request) | _state()))
     else:
         missing = inventory.subtract(wal_member.items(request), inventory.read(sys.stdin.buffer))
-        stream.send(sys.stdout.buffer, {"inventory": True}, missing)
+        stream.send(sys.stdout.buffer, {"inventory": True} | _state(), missing)
 
 
 def serve() -> None:
@@ -84,4 +88,4 @@ def serve() -> None:
         stored = inventory.read(sys.stdin.buffer) if request.get("inventory") else inventory.read_old_request(request)
         yield from inventory.subtract(_items(dataset), stored)
 
-    stream.send(sys.stdout.buffer, {"origin": _origin(dataset), "inventory": True}, missing())
+    stream.send(sys.stdout.buffer, {"origin": _origin(dataset), "inventory": True} | _state(), missing())

@@ -27,6 +27,8 @@ ETC = Path("/etc/windlass/backups")
 # Dumps and logs that wait for the store.
 SPOOL = Path("/var/backups/windlass")
 STATE = Path("/var/lib/windlass-backups")
+# `windlass rebuild` keeps it on the machines that it found empty, until it has finished.
+REBUILD_MARK = STATE.with_name("windlass-rebuild")
 RUN = Path("/run")
 CHUNK = 1 << 20
 SPARE_INODES = 1000

@@ -256,7 +256,7 @@ def defer_to_better_store(until: Keyword | float) -> None:
     else:
         is_suitable = min(times, default=math.inf) <= until
     if not is_suitable:
-        raise NotHere(f"The store {settings()['name']} has no backup of that time.")
+        raise NotHere
 
 
 def target_named(what: str) -> Target:

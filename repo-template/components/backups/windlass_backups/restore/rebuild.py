@@ -10,7 +10,7 @@ from windlass_lib.errors import Failure
 
 from .. import datasets, offsite
 from ..datasets import Dataset
-from ..store import dispatch, reports, store
+from ..store import dispatch, rebuilds, reports, store
 from ..store.store import Series
 from ..system import ETC, STATE, Json, read_json, reading, save_json, settings
 from . import defined, plan as restore_plan, planner
@@ -65,6 +65,7 @@ class Rebuild:
         """Where much less came back than was lost, the alert stays, and with it the earlier snapshots."""
         dispatch.pull_all("")
         FETCHED.unlink(missing_ok=True)
+        rebuilds.forget()
         for series in (Series(dataset.name) for dataset in self.datasets()):
             if any(loss.before.facts["size"] > 2 * series.snapshots()[-1].facts["size"] for loss in series.losses()):
                 command = f"windlass run backup-store accept {series.name}"

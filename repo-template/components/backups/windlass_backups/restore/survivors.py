@@ -6,17 +6,15 @@ from windlass_lib.sql.mariadb import text
 
 from .. import datasets, volumes
 from ..mariadb import GALERA
-from ..system import STATE, Json, read_json, save_json, settings
+from ..system import REBUILD_MARK, STATE, Json, read_json, save_json, settings
 from ..wal import restore as wal_restore
 from .targets import Kind, Target
 
-# `windlass rebuild` keeps it on the machines that it found empty, until it has finished.
-MARK = STATE.with_name("windlass-rebuild")
 RESTORED = STATE / "replaced-in-rebuild.json"
 
 
 def require_rebuild() -> None:
-    if not MARK.exists():
+    if not REBUILD_MARK.exists():
         raise Failure(f"{settings()['name']} is not being rebuilt; this task is a step of `windlass rebuild`")
 
 
@@ -25,7 +23,7 @@ def _restored() -> Json:
 
 
 def note_restore(target: Target) -> None:
-    if MARK.exists():
+    if REBUILD_MARK.exists():
         save_json(RESTORED, _restored() | {target.name: True})
 
 

@@ -19,7 +19,7 @@ from ..galera.chains import chains
 from ..servers import dumps
 from ..system import Json, lock, publish, remove, require_room, save_json, settings, workspace
 from ..units import counted, moment, size, stamp
-from . import store
+from . import rebuilds, store
 from .connection import connect
 from .store import Series
 
@@ -41,6 +41,7 @@ def _request(series: Series, node: str, previous: Path | None) -> Iterator[tuple
     with connect(node, store.stall_seconds()) as connection, io.BufferedReader(connection) as source:
         connection.send([json.dumps({"dataset": series.name, "known": {}, "inventory": True}), "\n"], is_last=False)
         header = stream.read_line(source)
+        rebuilds.note(node, header)
         if header.get("inventory"):
             connection.send(inventory.write(previous, series.partial), is_last=True)
         if header.get("inventory") or not previous:

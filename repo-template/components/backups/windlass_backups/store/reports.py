@@ -12,7 +12,7 @@ from ..restore.recovery import points
 from ..servers import dumps
 from ..system import STATE, reading, save_json, settings
 from ..units import counted, moment, size
-from . import dispatch, store
+from . import dispatch, rebuilds, store
 from .store import Series
 
 GAP_ALERT_SECONDS = 3600
@@ -145,6 +145,7 @@ def check_gaps() -> None:
 
 def check_losses() -> None:
     with reading("store"):
-        found = [f"{series.name} {loss}" for series in store.all_series() for loss in series.losses()[-1:]]
+        newest = [(series, loss) for series in store.all_series() for loss in series.losses()[-1:]]
+        found = [f"{series.name} {loss}" for series, loss in newest if not rebuilds.is_under_way(loss.after.facts["node"])]
     if found:
         raise Failure("; ".join(found))

@@ -20,7 +20,7 @@ from .. import datasets
 from ..datasets import POSTGRESQL
 from ..errors import EXPECTED, DiskFull, ProcessFailure, Stalled
 from ..files import inventory, stream
-from ..store import pull, store
+from ..store import pull, rebuilds, store
 from ..store.connection import UNAVAILABLE, connect
 from ..store.store import Series, Snapshot
 from ..system import Json, lock, publish, remove, require_room, save_json, settings, workspace
@@ -52,6 +52,7 @@ def _request(node: str, request: Json, partial: Path | None = None) -> Iterator[
         connection.send(inventory.write(None, partial) if partial else [], is_last=True)
         while not (answer := stream.read_line(source)):
             pass
+        rebuilds.note(node, answer)
         yield answer, source
         # This waits for the node's exit status.
         if source.read(1):
