@@ -139,6 +139,13 @@ class Answers(unittest.TestCase):
                 states += "+" if health.is_up else "-"
             self.assertEqual(states, expected)
 
+    def test_after_a_freeze_swarm_is_asked_again(self) -> None:
+        steady = {plan.SWARM: plan.Health(True)}
+        for pause, is_connected, expected in [(5, True, True), (20, True, None), (5, False, False)]:
+            checks = plan.after_round(steady, {plan.SWARM: True}, pause)
+            self.assertEqual(checks[plan.SWARM].is_up, pause == 5)
+            self.assertIs(plan.swarm_without_asking(checks, is_connected), expected)
+
 
 class Proofs(unittest.TestCase):
     def test_an_address_must_answer_as_its_edge_did_in_the_mesh(self) -> None:

@@ -14,8 +14,6 @@ from . import plan, probes
 from .proof_plan import Memory, is_ours, proof_in
 
 MEMORY = Path("/var/cache/bind/windlass-proofs.json")
-# After a pause of so many seconds, the other nodes have given this one up.
-FROZEN = 15
 
 
 def read_memory() -> Memory:
@@ -73,9 +71,7 @@ class Observer:
         own |= {plan.MESH: silent != names.mesh_peers.keys()} if names.mesh_peers else {}
         own |= self.check_swarm(is_connected=own.get(plan.MESH, True))
         before, self.last_round = self.last_round, time.time()
-        if self.last_round - before > FROZEN:
-            self.checks = dict.fromkeys(self.checks, plan.Health(False))
-        self.checks = {check: plan.after_probe(self.checks.get(check), passes) for check, passes in own.items()}
+        self.checks = plan.after_round(self.checks, own, pause=self.last_round - before)
         for address, response in zip(names.edges, responses, strict=True):
             self.edges[address] = plan.after_probe(self.edges.get(address), self.judge(address, response, silent))
         own_report = {check: state.is_up for check, state in self.checks.items()}
@@ -122,11 +118,10 @@ class Observer:
         return {plan.SHARED: self.mount_probe.done() and self.mount_probe.result()}
 
     def check_swarm(self, is_connected: bool) -> dict[str, bool]:
-        """Swarm is asked only after a break, until the check passes again."""
         if not probes.SWARM_SETTLED.exists():
             return {}
-        is_steady = self.checks.get(plan.SWARM) == plan.Health(True)
-        return {plan.SWARM: is_connected and (is_steady or probes.swarm_has_settled())}
+        known = plan.swarm_without_asking(self.checks, is_connected)
+        return {plan.SWARM: probes.swarm_has_settled() if known is None else known}
 
     def readiness_of(self, node: str) -> plan.Readiness:
         servers = [it.probed for it in self.names.edges if it.node == node and it not in self.foreign]

@@ -7,6 +7,8 @@ from ipaddress import ip_address
 
 # So many probes in a row must contradict an address's state to change it.
 PROBES_TO_CHANGE = 3
+# After a pause of so many seconds, the other nodes have given this one up.
+FROZEN = 15
 POLICY_ZONE = "policy.invalid"
 # The TXT record in which a name server publishes its own node's readiness.
 READINESS = "_ready"
@@ -94,6 +96,19 @@ def after_probe(before: Health | None, has_answered: bool) -> Health:
     if before is None or before.is_up == has_answered or before.contradictions + 1 >= PROBES_TO_CHANGE:
         return Health(has_answered)
     return Health(before.is_up, before.contradictions + 1)
+
+
+def after_round(before: Mapping[str, Health], results: Readiness, pause: float) -> dict[str, Health]:
+    """The new states of this node's checks. After a freeze, each must pass anew."""
+    known = dict.fromkeys(before, Health(False)) if pause > FROZEN else before
+    return {check: after_probe(known.get(check), passes) for check, passes in results.items()}
+
+
+def swarm_without_asking(checks: Mapping[str, Health], is_connected: bool) -> bool | None:
+    """The result of the check SWARM. After a break only Swarm can tell, until the check passes again."""
+    if not is_connected:
+        return False
+    return True if checks.get(SWARM) == Health(True) else None
 
 
 def usable(names: Names, up: Set[Address], foreign: Set[Address]) -> list[Address]:
