@@ -173,6 +173,11 @@ make_keys() {
 prepare() {
     trap 'rm -rf "$stage"' EXIT
     tar -x -m -C "$stage"
+    # ssh takes the first value that it reads.
+    if [ -n "$own_host" ]; then
+        shared_hosts=$(cat "$stage/ssh_config")
+        printf '%s\n' "$own_host" "$shared_hosts" >"$stage/ssh_config"
+    fi
     install_packages
     put 0644 "$stage/windlass.sysusers" /etc/sysusers.d/windlass.conf
     # Pinned components of an earlier build, which the program does not contain.
@@ -221,7 +226,7 @@ verify() {
     for node in $nodes; do
         printed=$(ssh -n -F "$stage/ssh_config" "$node" true 2>&1) ||
             fail "it cannot log in to $node at the SSH address of nodes/$node.yaml:" "$printed" \
-                "A provider's firewall must admit this machine, and a router must let it reach its own public address (hairpin NAT)."
+                "A provider's firewall must admit this machine. Between two nodes behind one router, use their local addresses for SSH."
     done
 }
 

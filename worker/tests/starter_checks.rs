@@ -16,6 +16,8 @@ use windlass_model::snapshot::{Snapshot, SnapshotEntry};
 use windlass_render::component;
 use windlass_render::render::{self, Inputs, RenderCache};
 
+const FIREWALL: &str = "components/firewall/component.yaml";
+
 fn starter() -> Result<Snapshot> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../repo-template");
     Ok(snapshot_worktree(&folder)?)
@@ -233,10 +235,14 @@ fn units_that_restart_never_give_up() -> Result<()> {
 
 /// What the firewall's check reports on vps1, beside these files of another firewall.
 async fn closed_by(files: &[(&str, &str)]) -> Result<Vec<String>> {
-    let path = "components/firewall/component.yaml";
+    closed_in(with_galera()?, files).await
+}
+
+async fn closed_in(repository: Snapshot, files: &[(&str, &str)]) -> Result<Vec<String>> {
+    let path = FIREWALL;
     let on_node = "    on: node\n    finding: '(?<message>.+ lets";
     let mut snapshot = replaced(
-        with_galera()?,
+        repository,
         path,
         on_node,
         "    finding: '(?<message>.+ lets",
@@ -331,6 +337,42 @@ async fn rules_of_firewalld_and_saved_rules_count_for_their_protocol_and_interfa
         "rules.v4 lets nobody in on port 53/udp",
     ];
     assert_closed(&closed, &expected);
+    Ok(())
+}
+
+#[tokio::test]
+async fn saved_rules_count_up_to_the_first_refusal_of_everybody() -> Result<()> {
+    // As Oracle's images begin and end, with rules before and after the end.
+    let saved = "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -m state --state RELATED,ESTABLISHED -j ACCEPT\n\
+                 -A INPUT -p udp --sport 123 -j ACCEPT\n-A INPUT -s 198.51.100.9 -j DROP\n\
+                 -A INPUT -p tcp --dport 80 -m comment --comment \"no -s web\" -j DROP\n\
+                 -A INPUT -i docker_gwbridge -j ACCEPT\n-A INPUT -i wg-mesh -j ACCEPT\n-A INPUT -p tcp -j ACCEPT\n\
+                 -A INPUT -p udp --dport 51820 -j ACCEPT\n-A INPUT -j REJECT --reject-with icmp-host-prohibited\n\
+                 -A INPUT -p udp --dport 53 -j ACCEPT\nCOMMIT\n";
+    let unit = "/etc/systemd/system/multi-user.target.wants/netfilter-persistent.service";
+    let closed = closed_by(&[(unit, "enabled\n"), ("/etc/iptables/rules.v4", saved)]).await?;
+    let line = "insert `-A INPUT -p udp --dport 53 -j ACCEPT` before";
+    assert_closed(&closed, &["port 80/tcp", line]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn containers_must_reach_the_database_through_ufw() -> Result<()> {
+    let offers = "\noffers:\n  bridge_pools: [{ range: 172.17.0.0/16 }]\n  db_hosts: [{ address: 198.19.33.1 }]\n";
+    let with_containers = || replaced(with_galera()?, FIREWALL, "\noffers:\n", offers);
+    let open = "-A ufw-user-input -i eth0 -j ACCEPT\n-A ufw-user-input -i wg-mesh -j ACCEPT\n";
+    let advised = "-A ufw-user-input -i docker_gwbridge -p tcp --dport 3306 -j ACCEPT\n";
+    let advice = "ufw allow in on docker_gwbridge to any port 3306 proto tcp";
+    for (rules, expected) in [
+        (open.to_owned(), &[advice][..]),
+        ([open, advised].concat(), &[]),
+    ] {
+        let files = [
+            ("/etc/ufw/ufw.conf", "ENABLED=yes\n"),
+            ("/etc/ufw/user.rules", &rules),
+        ];
+        assert_closed(&closed_in(with_containers()?, &files).await?, expected);
+    }
     Ok(())
 }
 

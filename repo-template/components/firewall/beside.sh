@@ -1,6 +1,7 @@
 #!/bin/sh
 # Other firewalls of this machine are asked as well as ours. Only what they load at boot can be seen: what is not certain is not told.
 #   beside.sh check [PORT…]  whether one of them lets nobody in where ours does, but for these TCP ports
+#   beside.sh probe NEED…    the same before ours is there. A need is "PORT/PROTOCOL WAY [ADDRESS]", and begins its lines
 #   beside.sh takeover       which there are, and what listens here for everyone and would be closed by ours. On stdin, a line each:
 #                            "address ADDRESS" for those that it closes, "port PORT/PROTOCOL" for what it opens. Changes nothing.
 #                            If it filters private networks: "filters TRUSTED-INTERFACE…", "holds ADDRESS" for each of the node's
@@ -12,8 +13,8 @@ shift
 interfaces=/etc/windlass/firewall.interfaces
 meshes=$(sed -n 's/^mesh //p' "$interfaces" 2>/dev/null | paste -sd ' ')
 
-# Lines "PORT/PROTOCOL WAY [ADDRESS]" of all that ours lets in. WAY is where clients come in: the interface of a mesh,
-# `outside` for any interface but those, or `any`. Of a range the first port stands for all.
+# Lines "PORT/PROTOCOL WAY [ADDRESS]" of all that ours lets in. WAY is where clients come in: the interface of a mesh or of
+# Docker, `outside` for any interface but those, or `any`. Of a range the first port stands for all.
 ports() {
     awk -v ssh="${WINDLASS_SSH_PORT:-}/tcp" '
         $1 == "address" || $1 == "interface" { is_public = 1 }
@@ -39,33 +40,44 @@ applies='function applies(name) {
     if (name == "lo") return 0
     if (way == "any") return 1
     if (way != "outside") return name == way || name ~ /[+]$/ && index(way "+", substr(name, 1, length(name) - 1)) == 1
+    if (name ~ /^(docker|br-|veth)/) return 0
     if (name ~ /.[+]$/) return !index(" " meshes, " " substr(name, 1, length(name) - 1))
     return !index(" " meshes " ", " " name " ")
 }'
 
-# accepts PORT/PROTOCOL WAY CHAIN FILE…: some rule, as iptables-save writes it, lets somebody in.
+# accepts PORT/PROTOCOL WAY CHAIN FILE…: the rules, as iptables-save writes them, let somebody in before they refuse everybody.
 accepts() (
     entry=$1 way=$2 chain=$3
     shift 3
     cat "$@" 2>/dev/null | awk -v port="${entry%/*}" -v protocol="${entry#*/}" -v way="$way" -v meshes="$meshes" -v chain="$chain" "$applies"'
-        $1 != "-A" || $2 !~ chain || !/-j (ACCEPT|ufw-user-limit-accept)/ { next }
+        /^[*]/ { is_filter = $1 == "*filter" }
+        /^:INPUT ACCEPT/ && is_filter { is_open = 1 }
+        $1 != "-A" || $2 !~ chain || verdict { next }
         {
+            sub(/ -m comment --comment ("[^"]*"|[^ ]*)/, "")
+            is_refusal = / -j (DROP|REJECT)( |$)/
+            # A rule for a source port lets answers in, and no clients.
+            if (!is_refusal && (!/-j (ACCEPT|ufw-user-limit-accept)/ || /[^!] --sports? /)) next
             list = ""
-            for (i = 3; i < NF; i++) {
+            for (i = 3; i < NF && $i != "-j"; i++) {
+                # Any other condition may spare somebody.
+                if (is_refusal && $i ~ /^[-!]/ && $i !~ /^(-p|-m|--dports?|--(ct)?state)$/) next
+                if (is_refusal && $i == "-m" && $(i + 1) !~ /^(tcp|udp|multiport|state|conntrack)$/) next
                 if ($(i - 1) == "!") continue
                 if ($i == "-i" && !applies($(i + 1))) next
                 if ($i == "-p" && $(i + 1) !~ "^(all|" protocol "|" (protocol == "tcp" ? 6 : 17) ")$") next
                 if ($i ~ /^--(ct)?state$/ && $(i + 1) !~ /NEW/) next
                 if ($i ~ /^--dports?$/) list = $(i + 1)
             }
-            if (list == "" && !/--dst-type/) found = 1
+            found = list == "" && !/--dst-type/
             number = split(list, part, ",")
             for (i = 1; i <= number; i++) {
                 ends = split(part[i], end, ":")
                 if (end[1] + 0 <= port && port <= end[ends] + 0) found = 1
             }
+            if (found) verdict = is_refusal ? "refused" : "accepted"
         }
-        END { exit !found }'
+        END { exit verdict ? verdict != "accepted" : !is_open }'
 )
 
 # zone_applies FILE WAY: false for a zone that has only other interfaces.
@@ -109,21 +121,23 @@ enabled() { [ -e "/etc/systemd/system/multi-user.target.wants/$1.service" ] || [
 
 rules=/etc/iptables/rules.v4
 ufw() { grep -qis '^ENABLED=yes' "/etc/ufw/ufw.conf"; }
-saved() { enabled netfilter-persistent && grep -qsE '^:INPUT (DROP|REJECT)|^-A INPUT -j (DROP|REJECT)' "$rules"; }
+saved() { enabled netfilter-persistent && grep -qsE '^:INPUT (DROP|REJECT)|^-A INPUT .*-j (DROP|REJECT)' "$rules"; }
 
 # closes PORT/PROTOCOL WAY [ADDRESS]: says which of them lets nobody in there.
 closes() {
-    where=$1 for_ufw="allow $1" for_firewalld="--add-port=$1"
+    where=$1 for_ufw="allow $1" for_firewalld="--add-port=$1" match="-p ${1#*/} --dport ${1%/*}"
     case $2 in
     any | outside) if [ -n "${3:-}" ]; then where="$1 of $3" for_ufw="allow to $3 port ${1%/*} proto ${1#*/}"; fi ;;
-    *) where="$1 of $2" for_ufw="allow in on $2" for_firewalld="--zone=trusted --add-interface=$2" ;;
+    # Docker gives its bridges an open zone of firewalld.
+    docker*) where="$1 from containers" for_ufw="allow in on $2 to any port ${1%/*} proto ${1#*/}" for_firewalld='' match="-i $2 $match" ;;
+    *) where="$1 of $2" for_ufw="allow in on $2" for_firewalld="--zone=trusted --add-interface=$2" match="-i $2" ;;
     esac
     closed="lets nobody in on port $where, which the definitions open:"
     if ufw && ! grep -qs '^DEFAULT_INPUT_POLICY="ACCEPT"' "/etc/default/ufw" &&
-        ! accepts "$1" "$2" '^ufw-(user|before)-input$' "/etc/ufw/user.rules" "/etc/ufw/before.rules"; then
+        ! accepts "$1" "$2" '^ufw-(user|before)-input$' "/etc/ufw/before.rules" "/etc/ufw/user.rules"; then
         echo "ufw $closed ufw $for_ufw"
     fi
-    if enabled firewalld; then
+    if [ -n "$for_firewalld" ] && enabled firewalld; then
         known=$(zones "$2")
         if [ -n "$known" ] && ! printf '%s\n' "$known" | takes "$1"; then
             echo "firewalld $closed firewall-cmd --permanent $for_firewalld"
@@ -132,7 +146,7 @@ closes() {
     # Where INPUT goes on in chains of its own, they would have to be followed.
     if saved && ! grep -E '^-A INPUT .*-[jg] ' "$rules" | grep -qvE -- '-j (ACCEPT|DROP|REJECT|RETURN|LOG|NFLOG)( |$)' &&
         ! accepts "$1" "$2" '^INPUT$' "$rules"; then
-        echo "$rules $closed add a rule there"
+        echo "$rules $closed insert \`-A INPUT $match -j ACCEPT\` before its first REJECT or DROP, and run \`iptables -I INPUT $match -j ACCEPT\`"
     fi
 }
 
@@ -142,6 +156,14 @@ check() {
         case $spared in *" ${entry%/tcp} "*) ;; *) closes "$entry" "$way" "$address" ;; esac
     done | uniq | grep . && exit 1
     exit 0
+}
+
+probe() {
+    meshes=${meshes:-wg-mesh}
+    for need; do
+        # shellcheck disable=SC2086 # its words are the arguments
+        closes $need | sed "s|^|$need\t|"
+    done
 }
 
 # "port/protocol address program" of all that listens for the world. What every machine has for itself and its neighbours is left out,

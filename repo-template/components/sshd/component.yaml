@@ -14,7 +14,7 @@ var_types:
     description: "The users that may log in, as in sshd's `AllowUsers`; the worker's user must be among them. Empty: every user with a key."
     list: { type: text, pattern: '[A-Za-z0-9_.*?$!-]+(@[A-Za-z0-9_.*?:/,!-]+)?', example: mia }
   key_files:
-    description: "Further files with authorized keys, as in sshd's `AuthorizedKeysFile`, besides `.ssh/authorized_keys` and those of `base`."
+    description: "Further files with authorized keys, as in sshd's `AuthorizedKeysFile`, besides `.ssh/authorized_keys`, those of `base` and the workers' file."
     list: { type: text, pattern: '[A-Za-z0-9_./%@+~*-]+', example: /etc/ssh/keys/%u }
   port: { description: "Leave it unset: sshd's port is `ssh.listen` in the node's file. A port here wins.", type: port }
   revoked_keys:
@@ -69,9 +69,12 @@ takeover:
   - label: key files in use
     run: sh takeover.sh
     given: |
-      .ssh/authorized_keys /etc/ssh/authorized_keys.d/%u {{ vars.key_files | join(sep=" ") }}
+      .ssh/authorized_keys /etc/ssh/authorized_keys.d/%u /etc/ssh/authorized_keys.d/%u+workers {{ vars.key_files | join(sep=" ") }}
 
 apply:
+  - when: /etc/ssh/sshd_config.d/50-windlass.conf
+    label: keep the workers' keys
+    run: sh worker-keys.sh {{ node.ssh.user }}
   - when: /etc/ssh/sshd_config.d/**
     label: reload ssh
     run: sh reload.sh start

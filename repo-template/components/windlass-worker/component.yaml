@@ -22,7 +22,10 @@ offers:
 # Not in `units`: a rollback must never stop the worker that carries it out.
 watch:
   - label: the worker runs
-    command: systemctl is-active --quiet windlass
+    # A rebuild installs the worker last.
+    command: |
+      systemctl is-active --quiet windlass ||
+          { [ ! -e /etc/systemd/system/windlass.service ] && [ -n "$(find /var/lib/windlass-rebuild -mmin -360 2>/dev/null)" ]; }
     impact: This node deploys no pushes and renews no certificates.
     advice: windlass worker install
   # windlass-catch-up.service writes this file.

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result};
 use clap::{Args, Parser};
 use windlass_operations::console::Console as _;
-use windlass_operations::remote_worker::{InstallOptions, WorkerRolls};
+use windlass_operations::remote_worker::{InstallOptions, StepsLeft, WorkerRolls};
 use windlass_operations::runtime::runtime;
 
 use super::options::Global;
@@ -56,18 +56,14 @@ impl WorkerRolls for ChainedRolls<'_> {
         task::retry(self.session, self.global, model.cluster.name.as_str(), true)
     }
 
-    fn settle(&self) -> Result<Exit> {
+    fn settle(&self, left: StepsLeft) -> Result<Exit> {
         let session = self.session;
         let model = session.model()?.context("the definitions have errors")?;
         let wanted = session.defined_members(&model)?;
         let keeping = async {
             members::keep(session, (&session.nodes(&model)?, &model), wanted.as_ref()).await
         };
-        let mut kept = runtime()?.block_on(Box::pin(keeping))?;
-        // Checks fail until the command's later steps are done.
-        for standing in &mut kept.standings {
-            standing.watched.clear();
-        }
+        let kept = runtime()?.block_on(Box::pin(keeping))?.before(Some(left));
         session.output.text(&kept.text(session.output));
         Ok(kept.exit())
     }

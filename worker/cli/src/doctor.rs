@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use windlass_adapters::check::{Sandbox, SandboxExt as _, SandboxLimits, SandboxUnavailable};
-use windlass_adapters::node::{CONNECT_TIMEOUT, Nodes, NodesShellExt as _};
+use windlass_adapters::node::{Nodes, NodesShellExt as _};
 use windlass_adapters::secrets::keys::{age_identity, has_terminal};
 use windlass_engine::observed::NodeObservation;
 use windlass_model::finding::{Finding, Findings};
@@ -17,15 +18,16 @@ use windlass_model::reason::SecretRemedy;
 use windlass_model::release::{Bundle, CheckOn, ReleaseComponentExt as _};
 use windlass_model::secrets::refusal;
 use windlass_operations::console::Console as _;
-use windlass_operations::setup::memory;
+use windlass_operations::setup::suitability::{self, Suitability};
 use windlass_render::check::needed_program;
 use windlass_report::report::doctor::{self, DoctorCheck, Examined, Lack, Purpose};
+use windlass_report::report::escape::clean;
 use windlass_report::report::findings;
 use windlass_report::report::message::{Step, Text};
 use windlass_service::pipeline::prepare::PreparedCommit;
 
-use super::Exit;
 use super::session::Session;
+use super::{BuiltInFiles, Exit};
 
 /// What was seen; where it is not fine, also what a person does about it.
 type Tried = Result<String, (String, Vec<Lack>)>;
@@ -57,7 +59,11 @@ impl Examination {
     }
 }
 
-pub(super) async fn run(session: &Session<'_>, ask_nodes: bool) -> anyhow::Result<Exit> {
+pub(super) async fn run(
+    session: &Session<'_>,
+    files: &BuiltInFiles,
+    ask_nodes: bool,
+) -> anyhow::Result<Exit> {
     let mut all = Examination::default();
     all.add(("sandbox", "sandbox"), Purpose::Check, sandbox().await);
     let ssh = program("ssh", "apt install openssh-client", "openssh-client");
@@ -79,7 +85,7 @@ pub(super) async fn run(session: &Session<'_>, ask_nodes: bool) -> anyhow::Resul
         all.add((what, what), Purpose::Roll, materials);
         // Without a usable key no node accepts a login, and that is reported already.
         if ask_nodes && usable {
-            nodes(session, &rendered.model, &mut all).await?;
+            nodes(session, files, &rendered.model, &mut all).await?;
         }
     }
     let Examination { checks, shown } = all;
@@ -93,7 +99,12 @@ pub(super) async fn run(session: &Session<'_>, ask_nodes: bool) -> anyhow::Resul
     })
 }
 
-async fn nodes(session: &Session<'_>, model: &Model, all: &mut Examination) -> anyhow::Result<()> {
+async fn nodes(
+    session: &Session<'_>,
+    files: &BuiltInFiles,
+    model: &Model,
+    all: &mut Examination,
+) -> anyhow::Result<()> {
     let nodes = session.nodes(model)?;
     let mut answering = Vec::new();
     for (node, state) in session.observe(&nodes, model).await.nodes {
@@ -111,31 +122,54 @@ async fn nodes(session: &Session<'_>, model: &Model, all: &mut Examination) -> a
         let what = format!("node {node}");
         all.add((&what, node.as_str()), Purpose::Node, result);
     }
+    let script = suitability::script(files)?;
     let warnings = join_all(
         answering
             .iter()
-            .map(|name| memory_warning(&nodes, model, name)),
+            .map(|name| machine_warnings(&nodes, model, name, &script)),
     )
     .await;
     for warning in warnings.into_iter().flatten() {
-        session.output.error(&format!("warning: {warning}"));
+        session.output.error(&clean(&format!("warning: {warning}")));
+    }
+    let is_behind_nat = |name: &&NodeName| {
+        model
+            .nodes
+            .get(*name)
+            .is_some_and(|node| !node.listen.is_empty())
+    };
+    let behind_nat = Vec::from_iter(answering.iter().filter(is_behind_nat).map(NodeName::as_str));
+    if !behind_nat.is_empty() {
+        session.output.note(&format!(
+            "Behind NAT: {}. Windlass cannot tell whether their public addresses are static: see `windlass help providers`.",
+            behind_nat.join(", ")
+        ));
     }
     Ok(())
 }
 
-async fn memory_warning(nodes: &Nodes, model: &Model, name: &NodeName) -> Option<String> {
-    let node = model.nodes.get(name)?;
-    let mut ssh = nodes
-        .root_command(name, memory::SCRIPT, &[], false)
-        .await
-        .ok()?;
+async fn machine_warnings(
+    nodes: &Nodes,
+    model: &Model,
+    name: &NodeName,
+    script: &str,
+) -> Vec<String> {
+    let Some(facts) = machine_facts(nodes, name, script).await else {
+        return vec![format!(
+            "the system, network and firewall of {name} could not be checked"
+        )];
+    };
+    facts.warnings(name.as_str(), |role| {
+        suitability::has_role(model, name, role)
+    })
+}
+
+async fn machine_facts(nodes: &Nodes, name: &NodeName, script: &str) -> Option<Suitability> {
+    let mut ssh = nodes.root_command(name, script, &[], false).await.ok()?;
     let output = ssh.stdin(Stdio::null()).kill_on_drop(true).output();
-    let ended = tokio::time::timeout(CONNECT_TIMEOUT, output)
-        .await
-        .ok()?
-        .ok()?;
-    let mib = memory::parse(&String::from_utf8_lossy(&ended.stdout))?;
-    memory::warning(name.as_str(), mib, |role| node.has_role(role))
+    let ended = tokio::time::timeout(Duration::from_secs(30), output).await;
+    let ended = ended.ok()?.ok().filter(|ended| ended.status.success())?;
+    Some(Suitability::parse(&String::from_utf8_lossy(&ended.stdout)))
 }
 
 fn definitions(prepared: &PreparedCommit) -> Tried {

@@ -292,7 +292,7 @@ async fn on_checkout(
             adopt::adopt(session, &Allowed { what, all, end }, *yes).await
         }
         ProgramCommand::Secret(command) => secret::run(session, command).await,
-        ProgramCommand::Doctor { nodes, .. } => doctor::run(session, *nodes).await,
+        ProgramCommand::Doctor { nodes, .. } => doctor::run(session, files, *nodes).await,
         other => anyhow::bail!("{other:?} does not work on a checkout"),
     }
 }

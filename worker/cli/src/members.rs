@@ -13,6 +13,7 @@ use windlass_engine::outcome::Outcome;
 use windlass_model::ids::ComponentName;
 use windlass_model::model::Model;
 use windlass_operations::console::Console as _;
+use windlass_operations::remote_worker::StepsLeft;
 use windlass_report::report;
 use windlass_report::report::message::Text;
 use windlass_service::members::{Keeper, Listener, Memory, Wanted};
@@ -31,6 +32,8 @@ pub(super) struct Kept {
     pub(super) standings: Vec<Standing>,
     /// Component and step.
     done: Vec<(ComponentName, String)>,
+    /// Set if the command goes on.
+    left: Option<StepsLeft>,
 }
 
 /// What a roll prints for programs.
@@ -115,7 +118,11 @@ pub(super) async fn keep(
     let standings =
         standings.context("stopped: a step that was in progress continues on its node")??;
     let done = shown.done.lock().clone();
-    Ok(Kept { standings, done })
+    Ok(Kept {
+        standings,
+        done,
+        left: None,
+    })
 }
 
 impl Kept {
@@ -135,6 +142,14 @@ impl Kept {
         earlier.done.append(&mut self.done);
         self.done = earlier.done;
         self
+    }
+
+    /// Keeps what the command's later steps will mend out of the text.
+    pub(super) fn before(mut self, left: Option<StepsLeft>) -> Self {
+        for standing in self.standings.iter_mut().filter(|_| left.is_some()) {
+            standing.watched.clear();
+        }
+        Self { left, ..self }
     }
 
     pub(super) fn result<'a>(&'a self, outcome: &'a Outcome) -> OutcomeWithMembers<'a> {
@@ -157,7 +172,8 @@ impl Kept {
     /// Of the components that changed or are not well, each after an empty line.
     pub(super) fn text(&self, output: &Output) -> String {
         let mut text = String::new();
-        for standing in &self.standings {
+        let waits = self.left == Some(StepsLeft::BringServicesUp);
+        for standing in self.standings.iter().filter(|it| it.is_well() || !waits) {
             let done = self
                 .done
                 .iter()

@@ -107,7 +107,7 @@ pub(super) fn run(
     command: NodeCommand,
 ) -> anyhow::Result<Exit> {
     match command {
-        NodeCommand::Add(args) => add::run(session, &args.into())?,
+        NodeCommand::Add(args) => add::run(session, files, &args.into())?,
         NodeCommand::Remove(args) => remove::run(session, &args.into())?,
         NodeCommand::Replace(args) => {
             let mut options = args.rebuild.options()?;

@@ -111,7 +111,7 @@ pub(super) fn run(
         rev: HEAD.to_owned(),
         retry: true,
     };
-    let roll_head = move || roll::roll(session, what, false, true).boxed_local();
+    let roll_head = move |left| roll::roll_as_step(session, what, left).boxed_local();
     rebuild::run(
         session,
         files,

@@ -19,6 +19,7 @@ use windlass_model::release::Bundle;
 use windlass_operations::checkout::bundle_of;
 use windlass_operations::console::Console as _;
 use windlass_operations::pull::mark_rolled;
+use windlass_operations::remote_worker::StepsLeft;
 use windlass_report::report;
 use windlass_report::report::message::Text;
 use windlass_report::report::refusal::refusal;
@@ -49,6 +50,8 @@ pub(super) struct Begun {
     /// What to type to roll the same, and to try it again after it went back.
     again: String,
     retry: String,
+    /// Set if the roll is a step of another command.
+    left: Option<StepsLeft>,
 }
 
 pub(super) async fn roll(
@@ -57,12 +60,32 @@ pub(super) async fn roll(
     accepts: bool,
     yes: bool,
 ) -> anyhow::Result<Exit> {
+    roll_revision(session, what, accepts, Begun::roll(what, yes)).await
+}
+
+/// For a command whose plan the owner has confirmed.
+pub(super) async fn roll_as_step(
+    session: &Session<'_>,
+    what: &RollArgs,
+    left: StepsLeft,
+) -> anyhow::Result<Exit> {
+    let begun = Begun {
+        left: Some(left),
+        ..Begun::roll(what, true)
+    };
+    roll_revision(session, what, false, begun).await
+}
+
+async fn roll_revision(
+    session: &Session<'_>,
+    what: &RollArgs,
+    accepts: bool,
+    begun: Begun,
+) -> anyhow::Result<Exit> {
     let options = PlanOptions {
         retry: what.retry || accepts,
         ..PlanOptions::default()
     };
-    let typed = |retry| typed("roll", &what.rev, retry);
-    let begun = Begun::now("roll", yes, (typed(false), typed(true)));
     match candidate(session, &what.rev)? {
         Looked::Sound(candidate) => {
             if accepts {
@@ -99,7 +122,13 @@ impl Begun {
             yes,
             again,
             retry,
+            left: None,
         }
+    }
+
+    fn roll(what: &RollArgs, yes: bool) -> Self {
+        let typed = |retry| typed("roll", &what.rev, retry);
+        Self::now("roll", yes, (typed(false), typed(true)))
     }
 }
 
@@ -188,10 +217,17 @@ pub(super) async fn carry_out(
         }
         let now = candidate.keep(session, &rolled.outcome).await?;
         let is_free = !waiting.is_empty() && now.has_changed() && waited.insert(waiting);
-        kept = now.after(kept);
+        kept = now.after(kept).before(begun.left);
         if !is_free {
-            let sites = candidate.sites(session, &rolled.prober, &rolled.outcome);
-            return rolled.show(session, sites.await.as_ref(), &kept);
+            let sites = match begun.left {
+                Some(StepsLeft::BringServicesUp) => None,
+                _ => {
+                    candidate
+                        .sites(session, &rolled.prober, &rolled.outcome)
+                        .await
+                }
+            };
+            return rolled.show(session, sites.as_ref(), &kept);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use anyhow::Context as _;
 use include_dir::{Dir, File};
 use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_model::pin::{ComponentPin, component_of};
@@ -24,6 +25,11 @@ pub struct BuiltInFiles {
 }
 
 impl BuiltInFiles {
+    pub(crate) fn starter_text(&self, path: &'static str) -> anyhow::Result<&str> {
+        let file = self.starter.get_file(path);
+        file.and_then(File::contents_utf8).context(path)
+    }
+
     /// Read once, because a program has one set of these files.
     pub fn components(&self) -> anyhow::Result<Arc<ComponentCatalog>> {
         static CATALOG: OnceLock<Arc<ComponentCatalog>> = OnceLock::new();

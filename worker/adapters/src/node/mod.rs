@@ -14,6 +14,7 @@ mod finding;
 mod jump;
 mod manifest;
 mod master;
+pub mod own_node;
 mod pool;
 mod refusal;
 mod response;

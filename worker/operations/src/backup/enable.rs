@@ -15,7 +15,7 @@ use crate::checkout::Checkout;
 use crate::remote_worker::{self, deploy_step};
 use crate::setup::change::RepoChange;
 use crate::setup::placement::add_components;
-use crate::setup::yaml_edit;
+use crate::setup::{risks, yaml_edit};
 
 pub struct BackupSetup {
     pub store: Option<NodeName>,
@@ -44,6 +44,7 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Resu
             yaml_edit::append(text, &["roles"], STORE)
         })?;
     }
+    notes.extend(risks::accept_keys_in_swarm(&mut change)?);
     include_repository(session, &mut change)?;
     set_offsite(session, &mut change, &before, args)?;
     // This completes a manual set-up. A missing password of a repository in use must not be replaced.

@@ -17,10 +17,12 @@ use windlass_report::report::escape::clean_lines;
 use windlass_report::report::message::Text;
 
 use crate::checkout::Checkout;
-use crate::remote_worker::{self, InstallOptions, WorkerRolls, is_head_pushed, push_head};
+use crate::remote_worker::{
+    self, InstallOptions, StepsLeft, WorkerRolls, is_head_pushed, push_head,
+};
 use crate::setup::change::RepoChange;
 use crate::setup::placement::{choose_network, keep_pinned};
-use crate::setup::{git, interruption, yaml_edit};
+use crate::setup::{git, interruption, risks, yaml_edit};
 use crate::task::{self, TaskOptions};
 use crate::{BuiltInFiles, Exit, backup, drill, pins};
 use roles::RolePlan;
@@ -83,7 +85,8 @@ pub fn enable(
         uploads,
     };
     setup.add_services(&mut change, &before)?;
-    console.error(&setup.plan(&before, &change)?);
+    let risk = risks::accept_keys_in_swarm(&mut change)?;
+    console.error(&setup.plan(&before, &change, risk)?);
     if !setup.args.yes && !console.confirm("Enable failover?") {
         console.error("Nothing was changed.");
         return Ok(Exit::Findings);
@@ -126,16 +129,17 @@ impl FailoverSetup<'_> {
         trial.verify(self.session)
     }
 
-    fn plan(&self, before: &Model, change: &RepoChange) -> Result<String> {
+    fn plan(&self, before: &Model, change: &RepoChange, risk: Option<Text>) -> Result<String> {
         let layout = self.session.console().layout_of_errors();
         let (table, mut notes) =
             self.roles
                 .costs(self.session, &layout, before, &*change.model()?)?;
         if !self.roles.new_workers.is_empty() {
             notes.push(
-                "Each worker gets the Git repository, root on all nodes, and all secrets.".into(),
+                "Each worker gets the Git repository, root on all nodes, and all secrets. So does root on any node that shares a swarm with a worker.".into(),
             );
         }
+        notes.extend(risk);
         notes.extend(self.uploads.notes());
         notes.push(Text::from(
             "The command commits, pushes and waits for each step.",
@@ -172,7 +176,9 @@ impl FailoverSetup<'_> {
                 return Ok(self.rolls.follow()? == ExitCode::SUCCESS);
             }
             FailoverEffect::Retry => return Ok(self.rolls.retry()? == ExitCode::SUCCESS),
-            FailoverEffect::Settle => return Ok(self.rolls.settle()? == Exit::Done),
+            FailoverEffect::Settle => {
+                return Ok(self.rolls.settle(StepsLeft::NeedServices)? == Exit::Done);
+            }
             FailoverEffect::CommitServices => {
                 services
                     .clone()

@@ -18,7 +18,7 @@ use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::dns_records::{self, OwnerRecords};
 use crate::setup::enrol::{EnrolledNode, NewMachine, NodeChoices};
-use crate::setup::owner_keys;
+use crate::setup::{owner_keys, suitability};
 use crate::shell_word::quoted;
 
 pub(super) const CLUSTER: &str = "cluster.yaml";
@@ -33,7 +33,7 @@ pub(super) fn run(
 ) -> Result<()> {
     let mut change = RepoChange::create(session, dir);
     let name = cluster_name(domain, args)?;
-    let inspect = |to| NewMachine::inspect(session, to, &args.trust);
+    let inspect = |to| NewMachine::inspect(session, files, to, &args.trust);
     let machines: Vec<NewMachine> = args.nodes.iter().map(inspect).collect::<Result<_>>()?;
     let (first, further) = machines.split_first().context("give a --node")?;
     let mesh = (!args.no_mesh).then(|| free_range(&machines)).transpose()?;
@@ -52,14 +52,16 @@ pub(super) fn run(
         CLUSTER,
         definitions::cluster(&name, domain, mesh, &recipient, &pin),
     );
-    let mut notes = enrol_first(session, &mut change, first, domain, args)?.notes;
+    let mut nodes = vec![enrol_first(session, &mut change, first, domain, args)?];
     for machine in further {
-        notes.extend(machine.enrol(&mut change, &NodeChoices::default())?.notes);
+        nodes.push(machine.enrol(&mut change, &NodeChoices::default())?);
     }
+    let mut notes = Vec::from_iter(nodes.iter().flat_map(|node| node.notes.clone()));
     notes.push(updates_note(further.is_empty(), args.no_https));
     change.make_secrets(session)?;
     change.verify(session)?;
-    let records = dns_records::needed(&*change.model()?);
+    let model = change.model()?;
+    let records = dns_records::needed(&model);
     change.apply(Some(&format!("Start the cluster {name}")))?;
 
     let headline = format!("Created the cluster {name}. No machine has changed yet.");
@@ -68,8 +70,14 @@ pub(super) fn run(
         [age_key.display().to_string()],
     );
     let mut message = Message::new(Level::Fine, headline).about(backup);
-    if let Some(warning) = first.memory_warning(|role| role == "windlass-worker") {
-        message = message.about(warning);
+    for (index, (machine, node)) in machines.iter().zip(&nodes).enumerate() {
+        let has_role = |role: &str| {
+            (index == 0 && role == "windlass-worker")
+                || suitability::has_role(&model, &node.name, role)
+        };
+        message
+            .about
+            .extend(machine.warnings(node.name.as_str(), has_role));
     }
     // Before the step that changes DNS. Without HTTPS a worker is optional.
     match first.program_step() {

@@ -45,7 +45,7 @@ pub(super) fn run(
         set(&mut change, CLUSTER, &["name"], &scalar(cluster.as_str()))?;
         enter_authority(session, &mut change, domain, args)?;
         for destination in &args.nodes {
-            let machine = NewMachine::inspect(session, destination, &args.trust)?;
+            let machine = NewMachine::inspect(session, files, destination, &args.trust)?;
             machine.refuse_other_cluster(cluster.as_str())?;
             given.push(machine);
         }

@@ -137,6 +137,6 @@ fn enter_node(
     let roles: Vec<String> =
         serde_json::from_value(yaml_edit::get(&text, &["roles"]).unwrap_or_default())?;
     let mut notes = vec![Text::told(&notes.join(" "))];
-    notes.extend(machine.memory_warning(|role| roles.iter().any(|has| has == role)));
+    notes.extend(machine.warnings(name, |role| roles.iter().any(|has| has == role)));
     Ok(notes)
 }

@@ -9,12 +9,12 @@ use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::options::{NodeAddition, WORKER_ROLE};
 use crate::checkout::Checkout;
-use crate::drill;
 use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;
 use crate::setup::enrol::{NewMachine, NodeChoices};
 use crate::setup::placement::keep_pinned;
-use crate::setup::{dns_records, owner_keys, yaml_edit};
+use crate::setup::{dns_records, owner_keys, risks, suitability, yaml_edit};
+use crate::{BuiltInFiles, drill};
 
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
@@ -46,7 +46,7 @@ const WITH_QUORUM: [&str; 6] = [
     "rabbitmq",
 ];
 
-pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
+pub fn run(session: &Checkout, files: &BuiltInFiles, args: &NodeAddition) -> Result<()> {
     let mut change = RepoChange::open(session)?;
     let before = change.model()?;
     if let Some(name) = args
@@ -56,7 +56,7 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     {
         bail!("there is already a node {name}");
     }
-    let machine = NewMachine::inspect(session, &args.destination, &args.trust)?;
+    let machine = NewMachine::inspect(session, files, &args.destination, &args.trust)?;
     let choices = NodeChoices {
         name: args.name.clone(),
         roles: args.roles.iter().map(ToString::to_string).collect(),
@@ -66,6 +66,7 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     let accepted = offer_roles(session, &mut change, &before, &node.name, args)?;
     node.notes.extend(accepted);
     node.notes.extend(keep_pinned(&mut change, &before)?);
+    node.notes.extend(risks::accept_keys_in_swarm(&mut change)?);
     change.make_secrets(session)?;
     change.verify(session)?;
     let after = change.model()?;
@@ -79,7 +80,7 @@ pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
         .extend(machine.key_step(owner_keys::remembered_ssh_key(session.repo()).as_deref()));
     let keys = current_keys(&after, &change.text(WORKER_KEYS).unwrap_or_default());
     if !keys.is_empty() {
-        machine.login.authorize(&keys)?;
+        machine.login.authorize_workers(&keys)?;
         message = message.about(format!(
             "The worker's SSH key now has root access to {name}."
         ));
@@ -179,19 +180,14 @@ fn offer_roles(
 
 /// The result, with what to consider before the roll.
 fn added(machine: &NewMachine, model: &Model, name: &NodeName, args: &NodeAddition) -> Message {
-    let has_role = |role: &str| {
-        model
-            .nodes
-            .get(name)
-            .is_some_and(|node| node.has_role(role))
-    };
+    let has_role = |role: &str| suitability::has_role(model, name, role);
     let mut suggested = common_roles(model);
     suggested.retain(|role| args.roles.is_empty() && !has_role(role));
     let mut message = Message::new(Level::Fine, format!("Added nodes/{name}.yaml."));
-    if let Some(warning) = machine.memory_warning(|role| has_role(role) || suggested.contains(role))
-    {
-        message = message.about(warning);
-    }
+    let may_have = |role: &str| has_role(role) || suggested.contains(role);
+    message
+        .about
+        .extend(machine.warnings(name.as_str(), may_have));
     if has_role(WORKER_ROLE) {
         message.steps.extend(machine.program_step());
     }

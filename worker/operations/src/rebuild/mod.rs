@@ -19,7 +19,9 @@ use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::observe;
 
 use super::checkout::Checkout;
-use super::remote_worker::{InstallOptions, WorkerLink, WorkerRolls, install, push_head};
+use super::remote_worker::{
+    InstallOptions, StepsLeft, WorkerLink, WorkerRolls, install, push_head,
+};
 use super::setup::change::RepoChange;
 use super::setup::{dns_records, git, interruption};
 use super::task::TaskOptions;
@@ -319,14 +321,14 @@ impl Rebuild<'_> {
 
     fn restore(&self, files: &BuiltInFiles, lost: &[NodeName]) -> Result<()> {
         let (session, model) = (self.session, &self.rendered.model);
-        let start = || match self.uses_worker() {
-            true => self.rolls.settle(),
-            false => self.step(|| steps::roll(self.roll_head)),
+        let start = |left| match self.uses_worker() {
+            true => self.rolls.settle(left),
+            false => self.step(|| steps::roll(self.roll_head, left)),
         };
         if self.uses_worker() {
             self.deploy(files, lost)?;
         } else {
-            start()?;
+            start(StepsLeft::BringServicesUp)?;
         }
         steps::require_set_up(session, model, lost)?;
         session
@@ -334,10 +336,13 @@ impl Rebuild<'_> {
             .note("\nThe machines are set up. The rebuild now starts their services.");
         self.phase("early")?;
         self.step(|| steps::allow_bootstraps(session, model, lost))?;
-        let started = start()?;
+        let started = start(StepsLeft::BringServicesUp)?;
         let restored = self.phase("late");
         // An application may not start without its data.
-        if started == Exit::Done || session.cancel.is_cancelled() || start()? == Exit::Done {
+        if started == Exit::Done
+            || session.cancel.is_cancelled()
+            || start(StepsLeft::NeedServices)? == Exit::Done
+        {
             return restored;
         }
         // The other applications need their certificates meanwhile.

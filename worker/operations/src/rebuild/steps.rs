@@ -15,17 +15,18 @@ use windlass_service::roll::{Probes, observe};
 
 use crate::Exit;
 use crate::checkout::Checkout;
+use crate::remote_worker::StepsLeft;
 
 /// For a certificate order and its roll. It starts again whenever a site comes up.
 const SITE_PATIENCE: Duration = Duration::from_mins(10);
 
 /// Does what `windlass roll --retry --yes` does.
-pub type RollHead<'a> = &'a dyn Fn() -> LocalBoxFuture<'a, Result<Exit>>;
+pub type RollHead<'a> = &'a dyn Fn(StepsLeft) -> LocalBoxFuture<'a, Result<Exit>>;
 
 /// Services may still be down afterwards, because they wait for a bootstrap or for data.
 #[tokio::main]
-pub(super) async fn roll(roll_head: RollHead<'_>) -> Result<Exit> {
-    roll_head().await
+pub(super) async fn roll(roll_head: RollHead<'_>, left: StepsLeft) -> Result<Exit> {
+    roll_head(left).await
 }
 
 #[tokio::main]

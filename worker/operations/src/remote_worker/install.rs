@@ -9,21 +9,18 @@ use windlass_adapters::node::SshTarget;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_report::report::escape::clean_lines;
-use windlass_report::report::message::{Level, Message, Step};
+use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::machine::{StepReply, WorkerKeys, WorkerMachine, in_parallel, program_for, run_step};
 use super::options::InstallOptions;
-use super::payload::WorkerPayload;
+use super::payload::{self, WorkerPayload};
 use super::workers::{self, BARE_REPOSITORY, ROLE, WorkerHost};
 use super::{definitions, git_remote, public_keys};
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::login::{Destination, Login};
+use crate::setup::risks;
 use crate::{BuiltInFiles, Exit, examples};
-
-/// Removes the lines that have one of the keys on standard input.
-const REVOKE: &str = r#"set -e; file=$(readlink -f ~/.ssh/authorized_keys); cp -p "$file" "$file.new"
-grep -vFf - "$file" >"$file.new"; sync "$file.new"; mv "$file.new" "$file""#;
 
 struct Installation<'a> {
     session: &'a Checkout,
@@ -89,6 +86,7 @@ fn install(
     let former = public_keys::former_workers(&change, &hosts);
     let has_moved = !new.is_empty() || !former.is_empty();
     let authority = definitions::set_up_acme(&mut change, &model, args, &hosts, has_moved)?;
+    let risk = risks::accept_keys_in_swarm(&mut change)?;
     change.verify(session)?;
     change.refuse_uncommitted()?;
 
@@ -103,7 +101,7 @@ fn install(
     if !installation.inspect(&hosts, postponed)? {
         installation.inherit(&former, &mut payload)?;
     }
-    if !installation.is_confirmed(authority) {
+    if !installation.is_confirmed(authority, risk.as_ref()) {
         return Ok(None);
     }
     let (keys, recipient) = installation.prepare(payload)?;
@@ -241,6 +239,7 @@ impl Installation<'_> {
                     ("forge", args.repository.clone().unwrap_or_default()),
                     ("settings", self.settings()),
                     ("peers", joined(peers, " ")),
+                    ("own_host", payload::own_host(self.model, host)),
                     (
                         "nodes",
                         joined(self.nodes.keys().map(NodeName::as_str), " "),
@@ -320,12 +319,15 @@ impl Installation<'_> {
         Ok(())
     }
 
-    fn is_confirmed(&self, authority: Option<&str>) -> bool {
+    fn is_confirmed(&self, authority: Option<&str>, risk: Option<&Text>) -> bool {
         let output = self.session.console();
         output.error(&format!(
             "{} will have root on all nodes and can read all secrets. So can anyone who may push to the watched branch.",
             self.names()
         ));
+        if let Some(risk) = risk {
+            output.error(output.layout_of_errors().paragraph(risk).trim_end());
+        }
         if let Some(directory) = authority {
             output.error(&format!(
                 "Certificates will be ordered from {directory}; you accept that authority's terms."
@@ -359,7 +361,7 @@ impl Installation<'_> {
 
     fn authorize(&self, keys: &str) -> Result<()> {
         for login in self.nodes.values() {
-            login.authorize(keys)?;
+            login.authorize_workers(keys)?;
         }
         in_parallel(&self.machines, |machine| machine.run("verify", &[])).map(drop)
     }
@@ -396,7 +398,7 @@ impl Installation<'_> {
             }
         }
         for login in self.nodes.values() {
-            login.as_user(REVOKE, gone.as_bytes())?;
+            login.revoke_workers(&gone)?;
         }
         Ok(())
     }

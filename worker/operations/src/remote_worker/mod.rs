@@ -15,7 +15,7 @@ pub(crate) use git_remote::{connect_to_workers, holds_repository, push, remote};
 pub use link::WorkerLink;
 pub use options::InstallOptions;
 pub(crate) use public_keys::CURRENT as WORKER_KEYS;
-pub use rolls::WorkerRolls;
+pub use rolls::{StepsLeft, WorkerRolls};
 pub(crate) use rolls::{is_head_pushed, push_head};
 pub(crate) use workers::ROLE;
 pub(crate) use workers::deploy_step;

@@ -8,13 +8,13 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
 use windlass_adapters::git::checkout;
-use windlass_adapters::node::SshTarget;
+use windlass_adapters::node::{SshTarget, own_node};
 use windlass_model::model::Model;
 use windlass_model::pin::ComponentPin;
 use windlass_service::config;
 
 use super::options::InstallOptions;
-use super::workers::{ACME_PORT, BARE_REPOSITORY};
+use super::workers::{ACME_PORT, BARE_REPOSITORY, WorkerHost};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::copies::builds;
@@ -156,6 +156,18 @@ impl WorkerPayload {
         self.add("known_hosts", hosts);
         Ok(())
     }
+}
+
+/// The lines of ssh_config with which a worker behind NAT reaches its own node.
+pub(super) fn own_host(model: &Model, host: &WorkerHost) -> String {
+    let node = host.node.as_ref().and_then(|name| model.nodes.get(name));
+    let lines = node
+        .and_then(|node| own_node::local_sshd(node))
+        .map(|local| {
+            let (name, address, port) = (host.name(), local.ip(), local.port());
+            format!("Host {name}\n  HostName {address}\n  Port {port}\nHost *")
+        });
+    lines.unwrap_or_default()
 }
 
 fn read(path: &Path) -> Result<Vec<u8>> {

@@ -9,6 +9,14 @@ use crate::checkout::Checkout;
 use crate::setup::git;
 use crate::{Exit, pull};
 
+/// What a command does after one of its rolls. Health checks fail until it has done all of that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StepsLeft {
+    /// They bootstrap services or restore their data, so one that is down is no fault yet.
+    BringServicesUp,
+    NeedServices,
+}
+
 /// The command line implements it, because each method shows progress.
 pub trait WorkerRolls {
     /// Does what `windlass status --wait` does.
@@ -18,7 +26,7 @@ pub trait WorkerRolls {
     fn retry(&self) -> Result<ExitCode>;
 
     /// Runs the due membership steps and deferred actions, without the worker's pause after a failure.
-    fn settle(&self) -> Result<Exit>;
+    fn settle(&self, left: StepsLeft) -> Result<Exit>;
 }
 
 pub(crate) fn is_head_pushed(session: &Checkout) -> Result<bool> {

@@ -56,13 +56,7 @@ impl ClusterMachines {
         model: &Model,
         ring: &mut KeyRing,
     ) -> Result<Self> {
-        let script = |path: &'static str| {
-            let text = files
-                .starter
-                .get_file(path)
-                .and_then(|it| it.contents_utf8());
-            text.map(str::to_owned).context(path)
-        };
+        let script = |path| files.starter_text(path).map(str::to_owned);
         let (nodes, workers) = (SshTarget::all(model), worker_targets(model)?);
         let examples = examples::example_nodes(model, &nodes).into_iter();
         let mut machines = Self {

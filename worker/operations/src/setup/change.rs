@@ -64,6 +64,10 @@ impl RepoChange {
         }
     }
 
+    pub(super) fn before(&self) -> &Snapshot {
+        &self.before
+    }
+
     pub fn snapshot(&self) -> &Snapshot {
         &self.after
     }

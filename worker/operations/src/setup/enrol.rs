@@ -18,15 +18,18 @@ use super::change::RepoChange;
 use super::host_key::HostKeyTrust;
 use super::inspection::Inspection;
 use super::login::{Destination, Login};
-use super::memory;
+use super::suitability::{self, Suitability};
 use super::worker_program::WorkerProgram;
 use super::yaml_edit::{self, scalar};
+use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::shell_word::quoted;
 
 const CLUSTER: &str = "cluster.yaml";
 const MESH_ROLES: [&str; 2] = ["wireguard", "tinc"];
 const WEB_PORTS: [u16; 2] = [80, 443];
+/// That of the component `wireguard`.
+const DEFAULT_MESH_MTU: u64 = 1420;
 const SECONDARY: &str = "dns-secondary";
 
 type Others = BTreeMap<NodeName, Defined<Node>>;
@@ -35,6 +38,7 @@ type Others = BTreeMap<NodeName, Defined<Node>>;
 pub(crate) struct NewMachine {
     pub(crate) login: Login,
     pub(crate) inspection: Inspection,
+    facts: Suitability,
     pub(crate) resolved: Vec<IpAddr>,
 }
 
@@ -66,6 +70,7 @@ struct NodeDraft {
 impl NewMachine {
     pub(crate) fn inspect(
         session: &Checkout,
+        files: &BuiltInFiles,
         to: &Destination,
         trust: &HostKeyTrust,
     ) -> Result<Self> {
@@ -74,6 +79,7 @@ impl NewMachine {
         Ok(Self {
             resolved: sockets.map(|socket| socket.ip()).collect(),
             inspection: Inspection::of(&login)?,
+            facts: Suitability::parse(&login.as_root(&suitability::script(files)?, &[])?),
             login,
         })
     }
@@ -116,12 +122,12 @@ impl NewMachine {
             change.edit(&zone, |text| with_name_server(text, &host))?;
         }
         let published = draft.public.first().map(|(_, address)| address.dialled);
+        let mut notes = self.notes(&draft);
+        if draft.roles.iter().any(|role| role == "wireguard") {
+            notes.extend(self.fit_mesh(change, &draft.name)?);
+        }
         Ok(EnrolledNode {
-            notes: self
-                .notes(&draft)
-                .iter()
-                .map(|note| Text::told(note))
-                .collect(),
+            notes: notes.iter().map(|note| Text::told(note)).collect(),
             internal: draft.mesh.map(|(_, address)| address).or(published),
             name: draft.name,
         })
@@ -138,13 +144,25 @@ impl NewMachine {
         ))))
     }
 
-    pub(crate) fn memory_warning(&self, has_role: impl Fn(&str) -> bool) -> Option<Text> {
-        let warning = memory::warning(
-            &self.login.target.host,
-            self.inspection.memory_mib?,
-            has_role,
-        )?;
-        Some(Text::told(&warning))
+    /// What will not work on the machine with these roles.
+    pub(crate) fn warnings(&self, name: &str, has_role: impl Fn(&str) -> bool) -> Vec<Text> {
+        let warnings = self.facts.warnings(name, has_role);
+        warnings.iter().map(|warning| Text::told(warning)).collect()
+    }
+
+    /// Lowers the MTU of the whole mesh to what this machine's link carries. Larger packets would
+    /// need fragments, which many networks lose.
+    fn fit_mesh(&self, change: &mut RepoChange, name: &NodeName) -> Result<Option<String>> {
+        let key = ["components", "wireguard", "vars", "mtu"];
+        let set = yaml_edit::get(&change.text(CLUSTER)?, &key).and_then(|value| value.as_u64());
+        let is_lower = |mtu: &u32| u64::from(*mtu) < set.unwrap_or(DEFAULT_MESH_MTU);
+        let Some(mtu) = self.facts.mesh_mtu().filter(is_lower) else {
+            return Ok(None);
+        };
+        change.edit(CLUSTER, |text| yaml_edit::set(text, &key, &mtu.to_string()))?;
+        Ok(Some(format!(
+            "The link of {name} carries only smaller packets, so cluster.yaml now gives the mesh an MTU of {mtu}."
+        )))
     }
 
     /// What to do if the machine needs another SSH key than later commands will offer.
@@ -259,15 +277,22 @@ impl NewMachine {
     }
 
     fn free_name(&self, others: &Others) -> Result<NodeName> {
+        let free = |name: &str| name.parse().ok().filter(|name| !others.contains_key(name));
+        let numbered = (1..=others.len() + 1).find_map(|number| free(&format!("vps{number}")));
+        let numbered: NodeName = numbered.context("no name is free for the node")?;
         let label = self.inspection.hostname.split('.').next();
         let telling =
             label.filter(|label| !["localhost", "debian", "ubuntu", "www"].contains(label));
-        let numbered = (1..=others.len() + 1).map(|number| format!("vps{number}"));
-        let names = telling.map(str::to_owned).into_iter().chain(numbered);
-        names
-            .filter_map(|name| name.parse::<NodeName>().ok())
-            .find(|name| !others.contains_key(name))
-            .context("no name is free for the node")
+        let console = self.login.console();
+        let is_wanted = |own: &NodeName| {
+            let question = format!(
+                "The host name {own} would be in alerts and DNS records for good. Name the node {numbered} instead?"
+            );
+            !(suitability::is_generated(own.as_str())
+                && console.is_interactive()
+                && console.confirm(&question))
+        };
+        Ok(telling.and_then(free).filter(is_wanted).unwrap_or(numbered))
     }
 
     fn file(&self, draft: &NodeDraft) -> Result<String> {
@@ -335,13 +360,13 @@ impl NewMachine {
         for (_, PublicAddress { dialled, listen }) in &draft.public {
             if let Some(held) = listen {
                 notes.push(format!("{name} is behind NAT: {dialled} leads to {held}."));
-                notes.push(format!("If {dialled} is not a static address, attach one first: some providers give a stopped machine's address to another customer."));
+                notes.push(format!("If {dialled} is not a static address, attach one first: some providers give a stopped machine's address to another customer. See `windlass help providers`."));
             }
             if draft.is_edge && dialled.is_ipv6() && self.inspection.arrival.is_ipv4() {
                 notes.push(format!("{dialled} was not tested from outside. If it is unreachable, remove it from nodes/{name}.yaml."));
             }
             if draft.is_edge && !is_global(dialled) {
-                notes.push(format!("{dialled} is a private address, which visitors and certificate authorities on the internet cannot reach."));
+                notes.push(format!("{dialled} is a private address, which visitors and certificate authorities on the internet cannot reach, unless your router forwards ports 80 and 443 to it."));
             }
         }
         if draft.public.is_empty() {

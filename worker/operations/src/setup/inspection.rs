@@ -8,7 +8,6 @@ use ipnet::IpNet;
 use windlass_model::collect::CollectMap as _;
 
 use super::login::Login;
-use super::memory;
 use super::platform::{self, LinuxPlatform};
 
 /// Each line starts with a tag, because the user's shell may print something too.
@@ -25,7 +24,6 @@ $sudo ss -Hlntp | sed 's/^/socket /'"#;
 pub(crate) struct Inspection {
     pub(super) hostname: String,
     pub(super) platform: Option<LinuxPlatform>,
-    pub(super) memory_mib: Option<u64>,
     /// The cluster that has rolled to it.
     pub(super) cluster: Option<String>,
     /// Where our SSH connection arrived.
@@ -41,7 +39,7 @@ pub(crate) struct Inspection {
 
 impl Inspection {
     pub(crate) fn of(login: &Login) -> Result<Self> {
-        let script = [SCRIPT, platform::SCRIPT, memory::SCRIPT].join("\n");
+        let script = [SCRIPT, platform::SCRIPT].join("\n");
         Self::parse(&login.as_user(&script, b"")?)
             .with_context(|| format!("{} cannot become a node", login.target.host))
     }
@@ -82,7 +80,6 @@ impl Inspection {
         Ok(Self {
             hostname: word("hostname", 0).unwrap_or_default().to_lowercase(),
             platform: LinuxPlatform::of_machine(printed),
-            memory_mib: memory::parse(printed),
             cluster: word("cluster", 0).map(str::to_owned),
             arrival: SocketAddr::from(arrival),
             held: lasting().map(|(_, address)| address).collect(),
@@ -100,7 +97,7 @@ impl Inspection {
 }
 
 /// The words of each line with this tag.
-fn tagged<'a>(printed: &'a str, tag: &str) -> Vec<Vec<&'a str>> {
+pub(super) fn tagged<'a>(printed: &'a str, tag: &str) -> Vec<Vec<&'a str>> {
     printed
         .lines()
         .filter_map(|line| line.strip_prefix(tag)?.strip_prefix(' '))

@@ -15,7 +15,7 @@ use std::{env, fs};
 use anyhow::{Context as _, Result, anyhow, ensure};
 use windlass_model::model::names::{Host, UserName};
 
-use windlass_adapters::node::SshTarget;
+use windlass_adapters::node::{SshTarget, own_node};
 use windlass_adapters::secrets::keys;
 
 use super::host_key::HostKeyTrust;
@@ -32,9 +32,13 @@ const SSH_FAILED: i32 = 255;
 const OPTIONS: &str = "BatchMode yes\nStrictHostKeyChecking yes\nUpdateHostKeys no\nCheckHostIP no
 GlobalKnownHostsFile /dev/null\nPreferredAuthentications publickey\nLogLevel ERROR
 ConnectTimeout 15\nServerAliveInterval 15\nCompression yes\n";
-const AUTHORIZE: &str = r#"set -e; umask 077; cd; mkdir -p .ssh; file=.ssh/authorized_keys; touch $file
-[ -z "$(tail -c 1 $file)" ] || echo >>$file
-while read -r key; do [ -z "$key" ] || grep -qxF -- "$key" $file || printf '%s\n' "$key" >>$file; done"#;
+/// Adds the lines on standard input that `$file` lacks.
+const AUTHORIZE: &str = r#"set -e; mkdir -p "${file%/*}"; touch "$file"
+[ -z "$(tail -c 1 "$file")" ] || echo >>"$file"
+while read -r key; do [ -z "$key" ] || grep -qxF -- "$key" "$file" || printf '%s\n' "$key" >>"$file"; done"#;
+/// Removes the lines of `$file` that have one of the keys on standard input.
+const REVOKE: &str = r#"set -e; [ -e "$file" ] || exit 0; file=$(readlink -f "$file"); cp -p "$file" "$file.new"
+grep -vFf - "$file" >"$file.new" || [ $? = 1 ]; sync "$file.new"; mv "$file.new" "$file""#;
 
 /// `[USER@]HOST[:PORT]`, where HOST may be an alias of `~/.ssh/config`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -213,6 +217,10 @@ impl Login {
         Ok(login)
     }
 
+    pub(super) fn console(&self) -> &dyn Console {
+        &*self.console
+    }
+
     /// Runs a script of `sh`, and returns its standard output.
     pub(crate) fn as_user(&self, script: &str, stdin: &[u8]) -> Result<String> {
         self.run(&format!("sh -c {}", quoted(script)), stdin)
@@ -223,10 +231,24 @@ impl Login {
         self.run(&format!("{sudo}sh -c {}", quoted(script)), stdin)
     }
 
-    /// Adds the lines that the user's authorized_keys lacks.
-    pub(crate) fn authorize(&self, public_keys: &str) -> Result<()> {
-        let lines = format!("{public_keys}\n");
-        self.as_user(AUTHORIZE, lines.as_bytes()).map(drop)
+    /// Takes lines of authorized_keys.
+    pub(crate) fn authorize_workers(&self, public_keys: &str) -> Result<()> {
+        self.edit_key_files(AUTHORIZE, &format!("{public_keys}\n"))
+    }
+
+    /// Takes a key in base64 on each line.
+    pub(crate) fn revoke_workers(&self, keys: &str) -> Result<()> {
+        self.edit_key_files(REVOKE, keys)
+    }
+
+    /// Some providers rewrite the user's own file at every boot. sshd reads the other one from the
+    /// first roll on.
+    fn edit_key_files(&self, script: &str, keys: &str) -> Result<()> {
+        let own = format!("umask 077; file=~/.ssh/authorized_keys\n{script}");
+        self.as_user(&own, keys.as_bytes())?;
+        let file = format!("/etc/ssh/authorized_keys.d/{}+workers", self.target.user);
+        let lasting = format!("umask 022; file={}\n{script}", quoted(&file));
+        self.as_root(&lasting, keys.as_bytes()).map(drop)
     }
 
     /// The fingerprint of the key with which a new connection logs in.
@@ -263,14 +285,7 @@ impl Login {
 
     /// Whether the target is the machine that runs this program.
     pub(crate) fn is_local(&self) -> bool {
-        let read = |kind| fs::read_to_string(format!("/etc/ssh/ssh_host_{kind}_key.pub")).ok();
-        let mut local_keys = ["ed25519", "ecdsa", "rsa"].into_iter().filter_map(read);
-        local_keys.any(|local| {
-            self.target
-                .host_keys
-                .iter()
-                .any(|key| local.starts_with(key.as_str()))
-        })
+        own_node::has_host_key(self.target.host_keys.iter().map(String::as_str))
     }
 
     fn connection(&self) -> Result<&SharedConnection> {

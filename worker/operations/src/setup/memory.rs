@@ -1,7 +1,7 @@
 //! Whether a machine has enough memory for its roles. docs/sizing.md has the measurements.
 
 /// Prints limits in bytes. A container may see its host's memory, so its cgroup counts too.
-pub const SCRIPT: &str = r#"echo; awk '/^MemTotal:/ { printf "memory %.0f\n", $2 * 1024 }' /proc/meminfo
+pub(crate) const SCRIPT: &str = r#"echo; awk '/^MemTotal:/ { printf "memory %.0f\n", $2 * 1024 }' /proc/meminfo
 cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.stat 2>/dev/null |
     sed -En 's/^(hierarchical_memory_limit )?([0-9]+)$/memory \2/p'"#;
 
@@ -18,14 +18,14 @@ const LARGE_SERVICES: [&str; 7] = [
 ];
 
 /// In MiB, from the output of [`SCRIPT`].
-pub fn parse(printed: &str) -> Option<u64> {
+pub(crate) fn parse(printed: &str) -> Option<u64> {
     let limits = printed
         .lines()
         .filter_map(|line| line.strip_prefix("memory ")?.parse::<u64>().ok());
     limits.min().map(|bytes| bytes >> 20)
 }
 
-pub fn warning(node: &str, mib: u64, has_role: impl Fn(&str) -> bool) -> Option<String> {
+pub(crate) fn warning(node: &str, mib: u64, has_role: impl Fn(&str) -> bool) -> Option<String> {
     let needed_gb = match LARGE_SERVICES
         .into_iter()
         .filter(|role| has_role(role))

@@ -159,6 +159,14 @@ impl Http01Preflight {
             let is_excused = match what {
                 What::NoRoute => answers || unknown,
                 What::Wrong => false,
+                What::Silence
+                    if *is_known
+                        && self
+                            .is_own_router(wanted, host, address, (token, answer))
+                            .await =>
+                {
+                    true
+                }
                 What::Silence if !answers || !*is_known => false,
                 What::Silence if over_ipv4 && address.is_ipv6() => true,
                 // A node that is up may be silent only from here, as behind NAT without hairpinning.
@@ -185,6 +193,20 @@ impl Http01Preflight {
             });
         }
         broken
+    }
+
+    /// Whether the address may be that of a router without hairpinning, behind which an edge
+    /// answers. Only the authority can then tell.
+    async fn is_own_router(
+        &self,
+        wanted: &DesiredCertificate,
+        host: &HostName,
+        address: IpAddr,
+        (token, answer): (&str, &str),
+    ) -> bool {
+        let nodes = behind_router(address, wanted.sshd.keys().copied()).into_iter();
+        let fetched = nodes.map(|node| Box::pin(self.fetch(host, node, token, answer)));
+        join_all(fetched).await.iter().any(Result::is_ok)
     }
 
     /// Follows redirects as an authority does, such as those of a CDN to HTTPS or to `www`.
@@ -282,6 +304,16 @@ impl Http01Preflight {
             DnsLookup::Unknown(why) => resolver::unknown(host.as_str(), why),
         }
         Ok(ways)
+    }
+}
+
+/// The nodes' IPv4 addresses if all of them are private, so that a public one must be a router's.
+fn behind_router(address: IpAddr, nodes: impl Iterator<Item = IpAddr>) -> Vec<IpAddr> {
+    let is_private = |address: &IpAddr| matches!(address, IpAddr::V4(it) if it.is_private());
+    let nodes = Vec::from_iter(nodes.filter(IpAddr::is_ipv4));
+    match address.is_ipv4() && !is_private(&address) && nodes.iter().all(is_private) {
+        true => nodes,
+        false => Vec::new(),
     }
 }
 
@@ -396,6 +428,20 @@ mod tests {
     use super::*;
 
     const TLS_HANDSHAKE: u8 = 22;
+
+    #[test]
+    fn only_nodes_without_a_public_address_can_be_behind_a_router() {
+        for (published, nodes, count) in [
+            ("203.0.113.7", "192.168.1.5 10.83.0.1 2001:db8::5", 2),
+            ("203.0.113.7", "192.168.1.5 198.51.100.1", 0),
+            ("192.168.1.9", "192.168.1.5", 0),
+            ("2001:db8::9", "192.168.1.5", 0),
+        ] {
+            let addresses = nodes.split(' ').map(|it| it.parse().unwrap());
+            let found = behind_router(published.parse().unwrap(), addresses);
+            assert_eq!(found.len(), count, "{published}: {nodes}");
+        }
+    }
 
     fn respond(mut stream: impl Read + Write, head: &str) {
         BufReader::new(&mut stream)

@@ -8,7 +8,7 @@ use crate::BuiltInFiles;
 use crate::app::description::AppDescription;
 use crate::app::names::label;
 use crate::app::options::AppDatabase;
-use crate::setup::{placement, yaml_edit};
+use crate::setup::{placement, risks, yaml_edit};
 
 pub(super) fn provide(
     draft: &mut StackDraft<'_>,
@@ -26,6 +26,7 @@ pub(super) fn provide(
         let given = placement::give_role(change, &draft.before, role, node)?;
         draft.notes.extend(given);
     }
+    draft.notes.extend(risks::accept_keys_in_swarm(change)?);
     Ok(())
 }
 

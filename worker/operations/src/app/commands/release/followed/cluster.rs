@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use windlass_adapters::git::stored_sources::RUNNING;
+use windlass_adapters::node::own_node::has_host_key;
 use windlass_service::daemon::app_follow::order::ReleaseOrder;
 
 use crate::setup::{git, source_branch};
@@ -111,11 +112,8 @@ fn through_node(order: &ReleaseOrder, bare: &Path, key: &Path) -> Result<()> {
 }
 
 fn own_node(known_hosts: &str) -> Option<&str> {
-    let read =
-        |kind| fs::read_to_string(format!("/etc/ssh/ssh_host_{kind}_key.pub")).unwrap_or_default();
-    let own_keys = ["ed25519", "ecdsa", "rsa"].map(read).concat();
     let mut nodes = known_hosts.lines().filter_map(|line| line.split_once(' '));
-    nodes.find_map(|(node, key)| own_keys.contains(key).then_some(node))
+    nodes.find_map(|(node, key)| has_host_key([key]).then_some(node))
 }
 
 /// The key is named in the file, where it also serves for a jump node.
