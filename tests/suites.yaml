@@ -1408,6 +1408,7 @@ suites:
       - repo-template/components/stacks/windlass_stacks/keep/sharing.py
       - repo-template/components/stacks/windlass_stacks/roll/new_machine.py
       - tests/lab/dns-provider.sh
+      - tests/lab/providers.sh
       - tests/tests/onboarding
       - worker/catalog/examples/stack/stacks/shop/app/
       - worker/cli/src/chained.rs

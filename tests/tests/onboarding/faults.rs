@@ -8,8 +8,7 @@ use std::process::Stdio;
 use anyhow::{Context as _, Result, bail, ensure};
 
 use super::owner::Owner;
-use super::tutorial::{boot, drive, rent, save_journals};
-use super::vps::uncover_kmsg;
+use super::tutorial::{boot, drive, power_on, rent, save_journals};
 
 const DRIVER: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -59,7 +58,7 @@ fn carry_out(owner: &mut Owner, request: &str) -> Result<()> {
     let node = owner.lab.node(name);
     match action {
         "power-off" => node.kill(),
-        "power-on" => node.start().and_then(|()| uncover_kmsg(node)),
+        "power-on" => power_on(node),
         "shut-down" => node.stop(),
         "cut" => node.cut(),
         "join" => node.join(),

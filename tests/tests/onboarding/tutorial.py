@@ -23,9 +23,9 @@ from tutorial_pages import Command, Outcome, commands, missing_lines, page, prob
 SCRIPT = Path(__file__).with_suffix(".sh")
 # A page's name stands for all its commands, and `guide-N` for those of a section.
 STORY = """
-    begin guide-1 soak_briefly guide-2 guide-3 guide-4 guide-5 guide-6 add_archive guide-7 backups restore
-    fill_archive start_ordering guide-8 certificates secrets screenshot clean
-    forget_alerts interrupt takes_orders guide-9 is_healthy had_no_alert undoes_a_typo has_every_order
+    begin guide-1 soak_briefly guide-2 guide-3 guide-4 rewrite_keys guide-5 guide-6 add_archive guide-7 backups restore
+    fill_archive start_ordering guide-8 containers_reach_the_sites certificates secrets screenshot clean
+    forget_alerts interrupt takes_orders guide-9 rewrite_keys is_healthy had_no_alert has_no_warnings undoes_a_typo has_every_order
     lead_on_vps1 has_enough_memory power_off_primary leaves_dns takes_orders_again
     guide-10 has_traffic_history release_shop guide-11.1 add_album guide-11.2 guide-11.3 serves_both had_one_alert has_every_order
     guide-12.1 reinstall limit_memory guide-12.2

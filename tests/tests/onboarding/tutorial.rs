@@ -1,16 +1,17 @@
-//! docs/guide.md on three empty machines, under write load and through the loss of two nodes.
+//! docs/guide.md on empty machines of three providers, under write load and through the loss of two nodes.
 //! tutorial.py has the steps; this file provides the machines.
 
 use std::env;
 use std::fs;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use windlass_tests::cluster::Said;
-use windlass_tests::lab::{Base, Disk, Lab, LabSpec};
+use windlass_tests::lab::{Base, Disk, Lab, LabSpec, Node, wait_until};
 
 use super::application;
 use super::owner::Owner;
-use super::vps::{DNS_PACKAGES, PACKAGES, rent_nearby};
+use super::vps::{DNS_PACKAGES, PACKAGES, rent_nearby, uncover_kmsg};
 
 const NODES: [&str; 3] = ["vps1", "vps2", "vps3"];
 /// What the tutorial installs beyond a web server and a name server. Every backup store has MariaDB.
@@ -18,6 +19,7 @@ const SERVICES: &str = "apparmor ^docker(-buildx|-cli|[.]io)$ e2fsprogs etcd-cli
     glusterfs-client glusterfs-server mariadb-client mariadb-server-core patroni pgbackrest postgresql \
     python3-etcd python3-psycopg2 rabbitmq-server rsync";
 const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/onboarding/tutorial.py");
+const PROVIDERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/lab/providers.sh");
 const RESULTS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/tutorial");
 
 #[test]
@@ -52,8 +54,8 @@ pub(super) fn boot() -> Result<Owner> {
     })?;
     let (lab, desk) = (owner.lab.number(), owner.lab.outside_ip());
     owner.add_to_profile(&format!("export LAB={lab} DESK={desk}"))?;
+    owner.succeeds(&format!("{PROVIDERS} internet {desk}"))?;
     for name in NODES {
-        owner.add_to_profile(&format!("export {name}={}", owner.lab.node(name).ip()))?;
         rent(&owner, name)?;
     }
     Ok(owner)
@@ -63,7 +65,19 @@ pub(super) fn rent(owner: &Owner, name: &str) -> Result<()> {
     let node = owner.lab.node(name);
     let packages = format!("{PACKAGES} {DNS_PACKAGES} {SERVICES}");
     rent_nearby(owner, node, &packages)?;
-    application::offer_base_image(node)
+    application::offer_base_image(node)?;
+    fs::copy(PROVIDERS, node.root().join("run-provider"))?;
+    let address = node.sh(&format!("/run-provider rent {name} && rm /run-provider"))?;
+    owner.add_to_profile(&format!("export {name}={}", address.trim()))
+}
+
+/// The host has no route to a provider's network, so this waits at the console.
+pub(super) fn power_on(node: &Node) -> Result<()> {
+    node.power_on()?;
+    wait_until(Duration::from_secs(60), || {
+        node.sh("systemctl is-active ssh").is_ok()
+    })?;
+    uncover_kmsg(node)
 }
 
 pub(super) fn drive(owner: &Owner, results: &str, step: &str) -> Result<Said> {

@@ -15,7 +15,12 @@ alerts=~/host/messages
 . "$lab/wait.sh"
 eventually() { keep_trying 400 2 "$@" >/dev/null 2>&1 || "$@"; }
 fail() { echo "$*" && exit 1; }
-on() { timeout 600 ssh -nq -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null "root@${!1}" "$2"; }
+on() {
+    local login=root
+    [ "$1" != vps2 ] || login='admin'
+    timeout 600 ssh -q -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null "$login@${!1}" sudo -i sh -s <<<"{ $2
+    } </dev/null"
+}
 commit() { git add --all && git commit --quiet --message "$1"; }
 survivors() { printf '%s\n' vps1 vps2 vps3 | grep -vx "$lost"; }
 visit() { curl -fsS -m 10 --resolve "$1.example.org:443:$2" "https://$1.example.org$3" "${@:4}"; }
@@ -102,6 +107,31 @@ update() {
     windlass component update
     [ -z "$(git status --short)" ] || commit 'Update the components'
     git push
+}
+
+# The providers
+
+# As at its next boot.
+rewrite_keys() { on vps1 'systemctl restart provider-keys && ! grep windlass-worker .ssh/authorized_keys'; }
+
+# shake_hands NODE EDGE: from a container. The edge's certificates do not fit into one packet.
+shake_hands() {
+    on "$1" "docker run --rm python:3.13-slim python -c 'import ssl; ssl.get_server_certificate((\"${!2}\", 443), timeout=4)'"
+}
+
+containers_reach_the_sites() {
+    shake_hands vps2 vps2
+    on vps3 'iptables -t mangle -F WINDLASS-MSS'
+    if shake_hands vps3 vps1 2>/dev/null; then fail 'large packets reach vps3'; fi
+    on vps3 windlass-container-firewall
+    shake_hands vps3 vps1
+}
+
+# The owner's computer lacks some of the programs that check configurations, which is WL305.
+has_no_warnings() {
+    { windlass check && windlass doctor --nodes || true; } 2>&1 | tee ~/said
+    grep -q 'Behind NAT: vps2' ~/said
+    if grep '^warning' ~/said | grep -v WL305; then fail 'the commands have left warnings'; fi
 }
 
 # Memory

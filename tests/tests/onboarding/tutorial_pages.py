@@ -19,6 +19,8 @@ EXITS_WITH_1 = {("guide-10", "windlass status"), ("guide-12", "windlass backup n
 ESSENTIAL = re.compile(r"windlass (init|app add|worker install|node|failover|backup enable)|git .*(push|pull)")
 ROLLED_OUT = "remote: Rolled out"
 FAILED_ROLL = re.compile(r"Rolled back|Refused|Commit a fix")
+# What a replacement must not report of its own unfinished steps.
+UNFINISHED = re.compile(r"has no backup|check.* fails|Fix the cause|Alerts are open|warning\[")
 LAST_LINES = 6
 
 
@@ -93,6 +95,8 @@ def problems(command: Command | None, outcome: Outcome) -> list[str]:
         found.append("\n    ".join([f"exited with {outcome.status}:", *outcome.output.splitlines()[-LAST_LINES:]]))
     if outcome.step == "interrupt" or command and command.line.startswith("windlass failover enable"):
         found += [f"had a failed roll: {line}" for line in outcome.output.splitlines() if FAILED_ROLL.search(line)]
+    if command and command.line.startswith("windlass node replace"):
+        found += [f"reported a fault: {line}" for line in outcome.output.splitlines() if UNFINISHED.search(line)]
     return [f"{outcome.step} {it}" for it in found]
 
 

@@ -27,6 +27,8 @@ DELAY = SCRIPT.parents[2] / "lab/delay.py"
 PATIENCE_SECONDS = 600
 # The seconds for which orders are frequent and the phases are timed.
 MEASURED = 45
+# The same once the node is back in DNS.
+RETURN_MEASURED = 20
 # What an order needs, each as a command on a surviving node. The address is that of the database proxy.
 PHASES = {
     "database": "timeout 3 psql -h 198.19.33.1 -qAtX -d shop -c \"SELECT pg_logical_emit_message(true, 'probe', '')\"",
@@ -41,7 +43,8 @@ def console(action: str, node: str) -> None:
 
 def ssh(node: str, script: str) -> list[str]:
     unknown_host = ["-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null"]
-    return ["timeout", "120", "ssh", "-nq", *unknown_host, f"root@{os.environ[node]}", script]
+    login = "admin" if node == "vps2" else "root"
+    return ["timeout", "120", "ssh", "-nq", *unknown_host, f"{login}@{os.environ[node]}", f"sudo sh -c {shlex.quote(script)}"]
 
 
 def parts() -> dict[str, str]:
@@ -149,13 +152,16 @@ class Trial:
         end()
         self.await_(lambda: len(self.visitors.listers(node)) == 2, f"{node} does not return to DNS")
         listed = time.time() - ended
+        self.visitors.hurry_until = time.time() + RETURN_MEASURED
         self.await_(lambda: is_ready(node), f"{node} does not become ready")
         ready = time.time() - ended
+        sent_in_outage = len(titles())
         times = {name: [float(it) for it in probe.communicate()[0].split()] for name, probe in phases.items()}
         if push:
             push.wait()
         if fault.kind in HARMLESS:
             self.require(parts()["primary"] == before["primary"] and not unlisted and not titles(), "it caused a failover")
+            self.step("has_every_order")
         else:
             self.go_on_working()
         self.await_(self.is_healthy, "the cluster does not become healthy")
@@ -168,7 +174,7 @@ class Trial:
         late = verdict.failed_again(orders, node, began, ended)
         lines = [f"{it.edge} at {it.began - began:.0f} s: {it.error}" for it in late[:3] + late[3:][-1:]]
         self.require(not late, "\n      ".join([f"{len(late)} orders failed after the outage:", *lines]))
-        self.judge_alerts(node)
+        self.judge_alerts(node, sent_in_outage)
 
     def go_on_working(self) -> None:
         number = self.commit_release()
@@ -177,11 +183,11 @@ class Trial:
         self.type("windlass backup now")
         self.step("has_every_order")
 
-    def judge_alerts(self, node: str) -> None:
+    def judge_alerts(self, node: str, sent_in_outage: int) -> None:
         self.await_(lambda: verdict.are_resolved(titles()), "an alert is not resolved", 200)
         for title in titles():
             self.say(f"   alert: {title}")
-        self.require(not verdict.false_alerts(titles(), node), "an alert was false")
+        self.require(not verdict.false_alerts(titles(), node, sent_in_outage), "an alert was false")
 
 
 def main(results: Path, text: str) -> None:

@@ -10,6 +10,8 @@ CALM = 8
 # An orderly shutdown takes some seconds to reach the services.
 LATEST_ONSET = 20
 RESOLVED = "Resolved"
+UNREACHABLE = "is unreachable"
+WAS_AWAY = re.compile(r"stopped responding|was probably offline")
 
 
 @dataclass(frozen=True)
@@ -51,12 +53,20 @@ def outage(orders: Sequence[Order], node: str, began: float, ended: float) -> fl
     return longest
 
 
-def false_alerts(titles: Sequence[str], node: str) -> list[str]:
-    """Only this node had a fault, so an alert must name it, and no other."""
-    return [it for it in titles if RESOLVED not in it and set(re.findall(r"vps\d", it)) != {node}]
+def false_alerts(titles: Sequence[str], node: str, sent_in_outage: int) -> list[str]:
+    """Only this node had a fault, so an alert must say that it is away, or was. Once it serves again, only the latter is true."""
+
+    def is_true(index: int, title: str) -> bool:
+        is_timely = WAS_AWAY.search(title) or UNREACHABLE in title and index < sent_in_outage
+        return bool(is_timely) and set(re.findall(r"vps\d", title)) == {node}
+
+    return [it for index, it in enumerate(titles) if RESOLVED not in it and not is_true(index, it)]
 
 
 def are_resolved(titles: Sequence[str]) -> bool:
-    """A recovery has its own words, so they are counted. A changed alert is still the same one."""
+    """Most recoveries have their own words, so they are counted. A changed alert is still the same one."""
+    about_reach = [it for it in titles if "reachable" in it]
+    if about_reach and RESOLVED not in about_reach[-1]:
+        return False
     openings = [it for it in titles if not re.search(rf"{RESOLVED}|Changed: |No longer urgent: |was probably offline", it)]
     return len(openings) <= sum(RESOLVED in it for it in titles)
