@@ -5,6 +5,7 @@ import os
 import subprocess
 import tempfile
 import unittest
+from itertools import product
 from pathlib import Path
 
 SCRIPT = Path(__file__).parents[2] / "repo-template/components/upgrades/sources.sh"
@@ -13,12 +14,13 @@ codename() { echo trixie; }; sleep() { :; }; die() { echo "$*" >&2; exit 1; }; a
 SOURCES = ["trixie", "trixie-security", "trixie-backports"]
 
 
-def refresh(folder: Path, dead: list[str]) -> subprocess.CompletedProcess[str]:
-    for suite in set(SOURCES) - set(dead):
+def refresh(folder: Path, dead: list[str], has_expired: bool) -> subprocess.CompletedProcess[str]:
+    for suite in SOURCES if has_expired else set(SOURCES) - set(dead):
         (lists := folder / f"dists/{suite}/main/binary-amd64").mkdir(parents=True)
         (lists / "Packages").touch()
         digests = f"SHA256:\n {hashlib.sha256().hexdigest()} 0 main/binary-amd64/Packages\n"
-        (folder / f"dists/{suite}/Release").write_text(f"Suite: {suite}\nDate: Thu, 01 Jan 2026 00:00:00 UTC\n{digests}")
+        end = "Valid-Until: Fri, 02 Jan 2026 00:00:00 UTC\n" if suite in dead else ""
+        (folder / f"dists/{suite}/Release").write_text(f"Suite: {suite}\nDate: Thu, 01 Jan 2026 00:00:00 UTC\n{end}{digests}")
     (folder / "etc/apt").mkdir(parents=True)
     (folder / "var/lib/apt/lists").mkdir(parents=True)
     lines = [f"deb [trusted=yes arch=amd64] file:{folder} {suite} main\n" for suite in SOURCES]
@@ -33,11 +35,12 @@ def refresh(folder: Path, dead: list[str]) -> subprocess.CompletedProcess[str]:
 
 class DeadSources(unittest.TestCase):
     def test_only_the_release_and_its_security_updates_must_be_refreshed(self):
-        for dead, named in [([], ""), (["trixie-backports"], "trixie-backports"), (["trixie-security"], None), (["trixie"], None)]:
-            with self.subTest(dead), tempfile.TemporaryDirectory() as folder:
-                ended = refresh(Path(folder), dead)
+        cases = [([], ""), (["trixie-backports"], "trixie-backports"), (["trixie-security"], None), (["trixie"], None)]
+        for (dead, named), has_expired in product(cases, [False, True]):
+            with self.subTest(dead, has_expired=has_expired), tempfile.TemporaryDirectory() as folder:
+                ended = refresh(Path(folder), dead, has_expired)
                 if named is None:
                     self.assertEqual(ended.returncode, 1)
-                    self.assertIn(f"{dead[0]} Release", ended.stderr)
+                    self.assertRegex(ended.stderr, f"E: .*{dead[0]}[/ ]")
                 else:
                     self.assertEqual((ended.returncode, ended.stdout.strip()), (0, named and f"file:{folder} {named}"), ended.stderr)

@@ -16,16 +16,20 @@ refresh() {
 
 # Of the sources in apt's output on stdin, those that failed, as "URI SUITE".
 failed_sources() {
-    sed -nE -e 's/^Err:[0-9]+ ([^ ]+) ([^ /]+).*/\1 \2/p' -e "s/^E: (The r|R)epository '([^ ]+) ([^ /]+)[^']*'.*/\2 \3/p" |
+    sed -nE -e 's/^Err:[0-9]+ ([^ ]+) ([^ /]+).*/\1 \2/p' -e "s/^E: (The r|R)epository '([^ ]+) ([^ /]+)[^']*'.*/\2 \3/p" \
+        -e 's,^E: Release file for ([^ ]+)/dists/([^ /]+)/.*,\1 \2,p' |
         sed -E 's,//[^/ ]*@,//,' | sort -u
 }
 
 # has_essential_sources CODENAME: whether apt's output on stdin shows the release and its security updates as refreshed.
 has_essential_sources() {
-    local printed refreshed release="($1|(old)*stable)"
+    local printed failed refreshed release="($1|(old)*stable)"
     printed=$(cat)
+    failed=$(failed_sources <<<"$printed")
+    # By its suite alone, because apt shows a list of mirrors under two addresses.
+    ! grep -qE " $release-security$" <<<"$failed" || return
     refreshed=$(sed -nE 's/^(Hit|Get):[0-9]+ ([^ ]+) ([^ /]+) (In)?Release.*/\2 \3/p' <<<"$printed" |
-        sed -E 's,//[^/ ]*@,//,' | grep -vxFf <(failed_sources <<<"$printed"))
+        sed -E 's,//[^/ ]*@,//,' | grep -vxFf <(echo "$failed"))
     grep -qE " $release$" <<<"$refreshed" && grep -qE " $release-security$" <<<"$refreshed"
 }
 
