@@ -35,7 +35,13 @@ pub(crate) enum AppTaskCommand {
         detach: bool,
     },
     /// Replaces an application's containers, one node at a time.
-    Restart(ContainerArgs),
+    Restart {
+        #[command(flatten)]
+        of: ContainerArgs,
+        /// Do not ask for confirmation.
+        #[arg(short, long)]
+        yes: bool,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -150,7 +156,10 @@ pub(super) fn run(session: &Session<'_>, command: AppTaskCommand) -> Result<Exit
             stacks_task("top", Vec::from_iter(name.map(|it| format!("stack={it}"))))?
         }
         AppTaskCommand::Exec(command) => command.task("exec")?,
-        AppTaskCommand::Restart(of) => of.task("restart")?,
+        AppTaskCommand::Restart { of, yes } => TaskOptions {
+            yes,
+            ..of.task("restart")?
+        },
         AppTaskCommand::Run { command, detach } => {
             let (locator, mut options) = (command.of.task("locate-run")?, command.task("run")?);
             options.arguments.push(format!("detach={detach}"));

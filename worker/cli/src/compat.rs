@@ -13,7 +13,7 @@ use super::notify::NotifyCommand;
 use super::options::{ConfigArg, Global};
 use super::secret::SecretCommand;
 
-/// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
+/// Deploys applications, databases and sites from Git to a few Linux servers, one node at a time:
 /// validated first, health-checked after, and rolled back on failure.
 #[derive(Debug, Parser)]
 #[command(name = "windlass", version, after_help = AFTER_HELP, max_term_width = 100)]

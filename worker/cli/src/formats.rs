@@ -35,6 +35,17 @@ pub(super) fn accept(cli: CommandLine) -> Result<CommandLine, clap::Error> {
     Err(command_line().error(ErrorKind::ArgumentConflict, why))
 }
 
+/// The help of `--format`, unless the command prints only text.
+pub(super) fn describe(command: &ProgramCommand) -> Option<&'static str> {
+    match prints(command) {
+        Prints::Words => None,
+        Prints::Value => Some("The output format: text or json"),
+        Prints::Findings => {
+            Some("The output format: text, json, or for findings alone sarif, junit or github")
+        }
+    }
+}
+
 fn prints(command: &ProgramCommand) -> Prints {
     match command {
         ProgramCommand::Check { .. } | ProgramCommand::Diff { .. } => Prints::Findings,

@@ -16,6 +16,7 @@ pub mod cert;
 mod chained;
 mod check;
 mod clean;
+mod command_help;
 pub mod compat;
 mod component;
 mod db;
@@ -106,7 +107,7 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     // One TLS provider for the whole program. An error only means that it is installed already.
     drop(rustls::crypto::ring::default_provider().install_default());
     let words = manual::with_topic(std::env::args_os().collect());
-    let mut cli = match CommandLine::read(words).and_then(formats::accept) {
+    let mut cli = match command_help::read(&words).and_then(formats::accept) {
         Ok(cli) => cli,
         Err(error) => {
             let usage = error.use_stderr();

@@ -40,7 +40,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         &[
             ("plan", "Show what a roll would do"),
             ("roll", "Roll a commit out, node by node"),
-            ("rollback", "Return nodes to their previous release"),
+            ("rollback", "Roll whole nodes back; see also `app rollback`"),
             ("adopt", "Roll out over edited or unmanaged files"),
         ],
     ),

@@ -32,7 +32,7 @@ use super::task::RunArgs;
 use super::traffic::TrafficArgs;
 use super::worker_checkout::MirrorUse;
 
-/// Rolls a Git repository of cluster definitions out to plain Linux machines, node by node over SSH:
+/// Deploys applications, databases and sites from Git to a few Linux servers, one node at a time:
 /// validated first, health-checked after, and rolled back on failure.
 #[derive(Debug, Parser)]
 #[command(name = "windlass", version, after_help = AFTER_HELP, max_term_width = 100)]
@@ -44,7 +44,7 @@ pub(super) struct CommandLine {
 }
 
 impl CommandLine {
-    pub(super) fn read(words: Vec<OsString>) -> Result<Self, clap::Error> {
+    pub(super) fn read(words: &[OsString]) -> Result<Self, clap::Error> {
         Self::from_arg_matches(&command_line().try_get_matches_from(words)?)
     }
 }
@@ -398,8 +398,8 @@ mod tests {
     }
 
     fn parse(line: &str) -> Option<ProgramCommand> {
-        let words = line.split(' ').map(OsString::from).collect();
-        CommandLine::read(words).ok().map(|cli| cli.command)
+        let words = Vec::from_iter(line.split(' ').map(OsString::from));
+        CommandLine::read(&words).ok().map(|cli| cli.command)
     }
 
     #[test]

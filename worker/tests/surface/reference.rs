@@ -98,7 +98,8 @@ pub(super) fn commands() -> Vec<String> {
     program.build();
     let mut blocks = vec![
         "# CLI reference".to_owned(),
-        "Every command with its options, as in `--help`. The options under `windlass` apply to all commands.".to_owned(),
+        "Every command with its options. The options under `windlass` apply to all commands."
+            .to_owned(),
     ];
     describe(&program, "windlass", &[], &mut blocks);
     blocks
