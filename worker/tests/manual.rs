@@ -49,7 +49,7 @@ fn every_topic_that_is_listed_is_printed_whole() -> Result<()> {
 fn a_word_that_is_no_topic_is_searched_for() -> Result<()> {
     let empty = tempfile::tempdir()?;
     for (words, topic) in [
-        (&["help", "cron"][..], "app-commands"),
+        (&["help", "cron"][..], "background-jobs"),
         (&["help", "full", "outage", "--quiet"], "members"),
     ] {
         let list = printed(empty.path(), words)?;
