@@ -347,12 +347,15 @@ async fn saved_rules_count_up_to_the_first_refusal_of_everybody() -> Result<()> 
                  -A INPUT -p udp --sport 123 -j ACCEPT\n-A INPUT -s 198.51.100.9 -j DROP\n\
                  -A INPUT -p tcp --dport 80 -m comment --comment \"no -s web\" -j DROP\n\
                  -A INPUT -i docker_gwbridge -j ACCEPT\n-A INPUT -i wg-mesh -j ACCEPT\n-A INPUT -p tcp -j ACCEPT\n\
-                 -A INPUT -p udp --dport 51820 -j ACCEPT\n-A INPUT -j REJECT --reject-with icmp-host-prohibited\n\
+                 -A INPUT -p udp --sport 1024:65535 --dport 51820 -j ACCEPT\n-A INPUT -j REJECT --reject-with icmp-host-prohibited\n\
                  -A INPUT -p udp --dport 53 -j ACCEPT\nCOMMIT\n";
     let unit = "/etc/systemd/system/multi-user.target.wants/netfilter-persistent.service";
     let closed = closed_by(&[(unit, "enabled\n"), ("/etc/iptables/rules.v4", saved)]).await?;
     let line = "insert `-A INPUT -p udp --dport 53 -j ACCEPT` before";
     assert_closed(&closed, &["port 80/tcp", line]);
+    let bans = "*filter\n-A INPUT -s 198.51.100.9 -j DROP\nCOMMIT\n";
+    let closed = closed_by(&[(unit, "enabled\n"), ("/etc/iptables/rules.v4", bans)]).await?;
+    assert_closed(&closed, &[]);
     Ok(())
 }
 

@@ -40,7 +40,7 @@ applies='function applies(name) {
     if (name == "lo") return 0
     if (way == "any") return 1
     if (way != "outside") return name == way || name ~ /[+]$/ && index(way "+", substr(name, 1, length(name) - 1)) == 1
-    if (name ~ /^(docker|br-|veth)/) return 0
+    if (name ~ /^(docker|veth|br-[+])/ || name ~ /^br-[0-9a-f]+$/ && length(name) == 15) return 0
     if (name ~ /.[+]$/) return !index(" " meshes, " " substr(name, 1, length(name) - 1))
     return !index(" " meshes " ", " " name " ")
 }'
@@ -50,14 +50,14 @@ accepts() (
     entry=$1 way=$2 chain=$3
     shift 3
     cat "$@" 2>/dev/null | awk -v port="${entry%/*}" -v protocol="${entry#*/}" -v way="$way" -v meshes="$meshes" -v chain="$chain" "$applies"'
-        /^[*]/ { is_filter = $1 == "*filter" }
-        /^:INPUT ACCEPT/ && is_filter { is_open = 1 }
+        BEGIN { is_open = "INPUT" ~ chain }
+        /^:INPUT (DROP|REJECT)/ { is_open = 0 }
         $1 != "-A" || $2 !~ chain || verdict { next }
         {
             sub(/ -m comment --comment ("[^"]*"|[^ ]*)/, "")
             is_refusal = / -j (DROP|REJECT)( |$)/
-            # A rule for a source port lets answers in, and no clients.
-            if (!is_refusal && (!/-j (ACCEPT|ufw-user-limit-accept)/ || /[^!] --sports? /)) next
+            # A rule for a source port alone lets answers in, and no clients.
+            if (!is_refusal && (!/-j (ACCEPT|ufw-user-limit-accept)/ || /[^!] --sports? [0-9,]+ / && !/--dport/)) next
             list = ""
             for (i = 3; i < NF && $i != "-j"; i++) {
                 # Any other condition may spare somebody.
@@ -135,6 +135,8 @@ closes() {
     closed="lets nobody in on port $where, which the definitions open:"
     if ufw && ! grep -qs '^DEFAULT_INPUT_POLICY="ACCEPT"' "/etc/default/ufw" &&
         ! accepts "$1" "$2" '^ufw-(user|before)-input$' "/etc/ufw/before.rules" "/etc/ufw/user.rules"; then
+        # A new rule would stand behind one that denies.
+        if grep -qsE '^-A ufw-user-input .*-j (DROP|REJECT)' /etc/ufw/user.rules; then for_ufw="prepend $for_ufw"; fi
         echo "ufw $closed ufw $for_ufw"
     fi
     if [ -n "$for_firewalld" ] && enabled firewalld; then
