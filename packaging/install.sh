@@ -173,11 +173,6 @@ make_keys() {
 prepare() {
     trap 'rm -rf "$stage"' EXIT
     tar -x -m -C "$stage"
-    # ssh takes the first value that it reads.
-    if [ -n "$own_host" ]; then
-        shared_hosts=$(cat "$stage/ssh_config")
-        printf '%s\n' "$own_host" "$shared_hosts" >"$stage/ssh_config"
-    fi
     install_packages
     put 0644 "$stage/windlass.sysusers" /etc/sysusers.d/windlass.conf
     # Pinned components of an earlier build, which the program does not contain.
@@ -222,7 +217,18 @@ export_shared() {
     base64 "$archive"
 }
 
+# Behind NAT, the worker logs in to its own node at the local address, if sshd admits that.
+prefer_local_address() {
+    [ -n "$own_host" ] || return 0
+    # ssh takes the first value that it reads.
+    printf '%s\n' "$own_host" | cat - "$stage/ssh_config" >"$stage/local_config"
+    if ssh -n -F "$stage/local_config" "$(sed -n '1s/^Host //p' "$stage/local_config")" true 2>/dev/null; then
+        mv "$stage/local_config" "$stage/ssh_config"
+    fi
+}
+
 verify() {
+    prefer_local_address
     for node in $nodes; do
         printed=$(ssh -n -F "$stage/ssh_config" "$node" true 2>&1) ||
             fail "it cannot log in to $node at the SSH address of nodes/$node.yaml:" "$printed" \

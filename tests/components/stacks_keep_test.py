@@ -96,7 +96,8 @@ class Layers(Tables):
         self.enterContext(mock.patch.object(guard, "node", return_value=NODE))
         inspected = {"Created": "2027-01-01T00:00:00Z", "Config": {"WorkingDir": ""}}
         for more, warnings in [({}, 1), ({"GraphDriver": {"Data": {"UpperDir": self.layer("")}}}, 0)]:
-            with mock.patch.object(layer.docker, "call", return_value=inspected | more), mock.patch.object(guard.progress, "step") as step:
+            self.enterContext(mock.patch.object(layer.docker, "call", return_value=inspected | more))
+            with mock.patch.object(guard.progress, "step") as step:
                 self.assertEqual(list(guard.sources(instance("vps1"))), [])
                 self.assertEqual(step.call_count, warnings)
 

@@ -46,7 +46,8 @@ class StatusSocket(Tables):
 
 class ReturnedNode(Tables):
     def test_it_has_settled_once_the_tasks_that_swarm_gave_up_have_ended(self) -> None:
-        for state, tasks, expected in [("ready", "shutdown failed", True), ("ready", "shutdown running", False), ("down", "", False)]:
+        rows = [("ready", "shutdown failed", True), ("ready", "shutdown running", False), ("down", "", False)]
+        for state, tasks, expected in rows:
             given_up = [{"Status": {"State": it}} for it in tasks.split()]
             self.assertEqual(is_settled({"Status": {"State": state}}, given_up), expected)
 

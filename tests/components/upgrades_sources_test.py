@@ -30,7 +30,8 @@ def refresh(folder: Path, dead: list[str], has_expired: bool) -> subprocess.Comp
     (folder / "apt.conf").write_text(settings)
     script = f'{PRELUDE}\nrefresh_essential >/dev/null; echo "$broken_sources"'
     environment = os.environ | {"APT_CONFIG": str(folder / "apt.conf"), "LC_ALL": "C"}
-    return subprocess.run(["bash", "-c", script, SCRIPT], env=environment, capture_output=True, text=True, timeout=60, check=False)
+    command = ["bash", "-c", script, SCRIPT]
+    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
 
 
 class DeadSources(unittest.TestCase):
@@ -43,4 +44,5 @@ class DeadSources(unittest.TestCase):
                     self.assertEqual(ended.returncode, 1)
                     self.assertRegex(ended.stderr, f"E: .*{dead[0]}[/ ]")
                 else:
-                    self.assertEqual((ended.returncode, ended.stdout.strip()), (0, named and f"file:{folder} {named}"), ended.stderr)
+                    self.assertEqual(ended.returncode, 0, ended.stderr)
+                    self.assertEqual(ended.stdout.strip(), named and f"file:{folder} {named}")

@@ -161,7 +161,7 @@ leave() {
         on vps1 'REQUESTS_CA_BUNDLE=/root/roots.pem DEBIAN_FRONTEND=noninteractive sh -e step' </dev/null
     done
     eventually has_renewed "$before"
-    on vps1 'sed -i /windlass-worker@/d .ssh/authorized_keys && rm -r /usr/local/bin/windlass /srv/windlass'
+    on vps1 'sed -i /windlass-worker@/d .ssh/authorized_keys && rm -r /etc/ssh/authorized_keys.d/*+workers /usr/local/bin/windlass /srv/windlass'
 }
 
 after_power_cut() {

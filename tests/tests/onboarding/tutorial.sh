@@ -129,7 +129,7 @@ containers_reach_the_sites() {
 
 # The owner's computer lacks some of the programs that check configurations, which is WL305.
 has_no_warnings() {
-    { windlass check && windlass doctor --nodes || true; } 2>&1 | tee ~/said
+    { windlass check; windlass doctor --nodes || true; } 2>&1 | tee ~/said
     grep -q 'Behind NAT: vps2' ~/said
     if grep '^warning' ~/said | grep -v WL305; then fail 'the commands have left warnings'; fi
 }

@@ -83,7 +83,8 @@ fn the_worker_moves_with_its_settings(owner: &Owner) -> Result<()> {
         .node("vps2")
         .sh("grep mine /etc/windlass/worker.yaml")?;
     let is_retired = "! systemctl is-enabled windlass && ! systemctl is-active windlass &&
-        ! grep worker@vps1 /home/admin/.ssh/authorized_keys";
+        ! grep worker@vps1 /home/admin/.ssh/authorized_keys /etc/ssh/authorized_keys.d/admin+workers &&
+        grep worker@vps2 /etc/ssh/authorized_keys.d/admin+workers";
     old.sh(is_retired)?;
     // As if the node had been down during the move.
     old.sh("cp -p /root/keys /home/admin/.ssh/authorized_keys && systemctl enable windlass")?;

@@ -219,15 +219,8 @@ pub(super) async fn carry_out(
         let is_free = !waiting.is_empty() && now.has_changed() && waited.insert(waiting);
         kept = now.after(kept).before(begun.left);
         if !is_free {
-            let sites = match begun.left {
-                Some(StepsLeft::BringServicesUp) => None,
-                _ => {
-                    candidate
-                        .sites(session, &rolled.prober, &rolled.outcome)
-                        .await
-                }
-            };
-            return rolled.show(session, sites.as_ref(), &kept);
+            let sites = candidate.sites(session, &rolled.prober, &rolled.outcome);
+            return rolled.show(session, sites.await.as_ref(), &kept);
         }
     }
 }
@@ -367,7 +360,7 @@ impl Rolled {
             nodes: self.nodes,
             roll: Some(&self.begun.again),
             retry: &self.begun.retry,
-            sites,
+            sites: sites.filter(|_| self.begun.left != Some(StepsLeft::BringServicesUp)),
         };
         session.output.result(&kept.result(&self.outcome), || {
             let mut message = if kept.has_changed() || kept.has_failed() {

@@ -69,8 +69,9 @@ impl Nodes {
     ) -> io::Result<Self> {
         let before = model.cluster.renamed_from.as_ref();
         Ok(Self {
-            pool: Pool::new(login, super::own_node::without_hairpin(model, targets))?
-                .with_further_jumps(model),
+            pool: Pool::new(login, targets)?
+                .with_further_jumps(model)
+                .without_hairpin(model),
             renamed_from: before.map(|at| at.value.clone()),
             jumped: jumped_addresses(model),
             releases: Mutex::default(),

@@ -65,7 +65,7 @@ impl JumpDial<'_> {
         ssh.env("SHELL", "/bin/sh")
             .env(
                 "JUMP_CONFIG",
-                write_config(own.path(), &self.jump.name, jump)?,
+                write_config(own.path(), &self.jump.name, jump, &[])?,
             )
             .env("JUMP_LOG", &first)
             .env("JUMP_TIMEOUT", timeout.as_secs().to_string())

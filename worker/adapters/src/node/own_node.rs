@@ -1,11 +1,8 @@
 //! The node that this program runs on. Behind NAT, its public address may not lead back to it.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
 
-use windlass_model::ids::NodeName;
-use windlass_model::model::Model;
 use windlass_model::model::definitions::Node;
 
 use super::ssh_config::SshTarget;
@@ -30,28 +27,20 @@ pub fn local_sshd(node: &Node) -> Option<SocketAddr> {
     let ports = ssh.listens();
     let port = ports.iter().find(|port| **port == ssh.port.get());
     let is_translated = node.addresses.get(network)?.value != held.value;
-    is_translated.then_some(SocketAddr::new(held.value, *port.or(ports.first())?))
+    is_translated.then_some(SocketAddr::new(
+        held.value,
+        *port.or_else(|| ports.first())?,
+    ))
 }
 
-/// The targets as this machine must dial them, also where it is its own jump node.
-pub(super) fn without_hairpin(
-    model: &Model,
-    mut targets: BTreeMap<NodeName, SshTarget>,
-) -> BTreeMap<NodeName, SshTarget> {
-    let redirect = |name: &NodeName, target: &mut SshTarget| {
-        let local = model.nodes.get(name).and_then(|node| local_sshd(node));
-        let is_own = |_: &SocketAddr| has_host_key(target.host_keys.iter().map(String::as_str));
-        if let Some(local) = local.filter(is_own) {
-            (target.host, target.port) = (local.ip().to_string(), local.port());
-        }
-    };
-    for (name, target) in &mut targets {
-        redirect(name, target);
-        if let Some(jump) = &mut target.jump {
-            redirect(&jump.name, &mut jump.target);
-        }
-    }
-    targets
+/// The target at its local address, if the node is this machine and behind NAT.
+pub(super) fn local_target(node: &Node, target: &SshTarget) -> Option<SshTarget> {
+    let local = local_sshd(node)?;
+    has_host_key(target.host_keys.iter().map(String::as_str)).then(|| SshTarget {
+        host: local.ip().to_string(),
+        port: local.port(),
+        ..target.clone()
+    })
 }
 
 #[cfg(test)]

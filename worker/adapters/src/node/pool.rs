@@ -15,6 +15,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::{DefinedNodeExt as _, Model};
 
 use super::failover::first_success;
+use super::own_node;
 use super::session::Connection;
 use super::ssh_config::{JumpNode, SshLogin, SshTarget, write_config};
 use crate::ports::NodeError;
@@ -93,6 +94,31 @@ impl Pool {
         self
     }
 
+    /// Dials this machine at its local address first, also as the jump node of another. sshd may
+    /// admit only the configured way, so that remains as a fallback.
+    pub(super) fn without_hairpin(mut self, model: &Model) -> Self {
+        let local = |name: &NodeName, target: &SshTarget| {
+            own_node::local_target(model.nodes.get(name)?, target)
+        };
+        for (name, slot) in &mut self.nodes {
+            let shortcut = match slot.target.jump.as_deref() {
+                None => local(name, &slot.target),
+                Some(jump) => local(&jump.name, &jump.target).map(|target| SshTarget {
+                    jump: Some(Box::new(JumpNode {
+                        name: jump.name.clone(),
+                        target,
+                    })),
+                    ..slot.target.clone()
+                }),
+            };
+            if let Some(shortcut) = shortcut {
+                let configured = std::mem::replace(&mut slot.target, shortcut);
+                slot.fallbacks.insert(0, configured);
+            }
+        }
+        self
+    }
+
     pub(super) fn target(&self, node: &NodeName) -> Result<&SshTarget, NodeError> {
         self.slot(node).map(|slot| &slot.target)
     }
@@ -133,7 +159,7 @@ impl Pool {
         preferred: usize,
     ) -> Result<(usize, Connection), NodeError> {
         let (dir, target) = (self.dir.path(), &slot.target);
-        let config = write_config(dir, node, target).map_err(|error| {
+        let config = write_config(dir, node, target, &slot.fallbacks).map_err(|error| {
             let why = format!("cannot write to {}: {error}", dir.display());
             NodeError::Unreachable {
                 node: node.clone(),

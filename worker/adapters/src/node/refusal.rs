@@ -74,7 +74,7 @@ fn explain_denial(key: Option<&Path>, agent: bool, refuses: &str) -> String {
         tracing::error!(error = %why, "cannot use the worker's SSH key");
         return "the worker's SSH key cannot be used: its log and `windlass doctor --identity FILE` say why".to_owned();
     }
-    let authorized = "add its public key to that user's authorized_keys";
+    let authorized = "add its public key to that user's authorized_keys, as `windlass worker install` does for a worker";
     if key.is_some_and(|key| keys::ssh_key(key, false).is_err()) {
         return format!(
             "{refuses}; only an SSH agent can use this key: `ssh-add FILE` adds it there. If the agent has it, {authorized}"

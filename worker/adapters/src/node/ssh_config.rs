@@ -136,9 +136,15 @@ impl Default for SshLogin {
 }
 
 /// Writes `known_hosts` and an `ssh_config` for this node, and returns the path of the latter.
-pub(super) fn write_config(dir: &Path, node: &NodeName, target: &SshTarget) -> io::Result<PathBuf> {
+pub(super) fn write_config(
+    dir: &Path,
+    node: &NodeName,
+    target: &SshTarget,
+    fallbacks: &[SshTarget],
+) -> io::Result<PathBuf> {
     let known_hosts = dir.join(format!("{node}.keys"));
-    fs::write(&known_hosts, known_hosts_text(target))?;
+    let ways = std::iter::once(target).chain(fallbacks);
+    fs::write(&known_hosts, String::from_iter(ways.map(known_hosts_text)))?;
     let config = dir.join(format!("{node}.conf"));
     let text = format!(
         "GlobalKnownHostsFile /dev/null\nUserKnownHostsFile \"{}\"\nUpdateHostKeys no\n\

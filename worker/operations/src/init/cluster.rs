@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use ipnet::IpNet;
 use windlass_model::ids::ClusterName;
+use windlass_model::model::Model;
 use windlass_model::model::names::HostName;
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_report::report::terminal::Layout;
@@ -70,15 +71,7 @@ pub(super) fn run(
         [age_key.display().to_string()],
     );
     let mut message = Message::new(Level::Fine, headline).about(backup);
-    for (index, (machine, node)) in machines.iter().zip(&nodes).enumerate() {
-        let has_role = |role: &str| {
-            (index == 0 && role == "windlass-worker")
-                || suitability::has_role(&model, &node.name, role)
-        };
-        message
-            .about
-            .extend(machine.warnings(node.name.as_str(), has_role));
-    }
+    message.about.extend(warnings(&model, &machines, &nodes));
     // Before the step that changes DNS. Without HTTPS a worker is optional.
     match first.program_step() {
         Some(step) if args.no_https => notes.push(step.text),
@@ -96,6 +89,19 @@ pub(super) fn run(
         .console()
         .text(&layout.with_details(&message, &format!("{notes}\n{table}")));
     Ok(())
+}
+
+/// The first node gets the worker next.
+fn warnings(model: &Model, machines: &[NewMachine], nodes: &[EnrolledNode]) -> Vec<Text> {
+    let mut warnings = Vec::new();
+    for (index, (machine, node)) in machines.iter().zip(nodes).enumerate() {
+        let has_role = |role: &str| {
+            (index == 0 && role == "windlass-worker")
+                || suitability::has_role(model, &node.name, role)
+        };
+        warnings.extend(machine.warnings(node.name.as_str(), has_role));
+    }
+    warnings
 }
 
 /// Describes the defaults of the component `upgrades`. Only a worker keeps its schedule.

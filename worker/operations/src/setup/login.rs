@@ -32,6 +32,8 @@ const SSH_FAILED: i32 = 255;
 const OPTIONS: &str = "BatchMode yes\nStrictHostKeyChecking yes\nUpdateHostKeys no\nCheckHostIP no
 GlobalKnownHostsFile /dev/null\nPreferredAuthentications publickey\nLogLevel ERROR
 ConnectTimeout 15\nServerAliveInterval 15\nCompression yes\n";
+const OWN_KEYS: &str = "umask 077; file=~/.ssh/authorized_keys";
+const KEY_FOLDER: &str = "/etc/ssh/authorized_keys.d";
 /// Adds the lines on standard input that `$file` lacks.
 const AUTHORIZE: &str = r#"set -e; mkdir -p "${file%/*}"; touch "$file"
 [ -z "$(tail -c 1 "$file")" ] || echo >>"$file"
@@ -233,22 +235,23 @@ impl Login {
 
     /// Takes lines of authorized_keys.
     pub(crate) fn authorize_workers(&self, public_keys: &str) -> Result<()> {
-        self.edit_key_files(AUTHORIZE, &format!("{public_keys}\n"))
+        let lines = format!("{public_keys}\n");
+        self.as_user(&format!("{OWN_KEYS}\n{AUTHORIZE}"), lines.as_bytes())?;
+        // Some providers rewrite that file at every boot. sshd reads this one from the first roll on.
+        let file = quoted(&format!("{KEY_FOLDER}/{}+workers", self.target.user));
+        let script = format!("umask 022; file={file}\n{AUTHORIZE}");
+        self.as_root(&script, lines.as_bytes()).map(drop)
     }
 
     /// Takes a key in base64 on each line.
     pub(crate) fn revoke_workers(&self, keys: &str) -> Result<()> {
-        self.edit_key_files(REVOKE, keys)
-    }
-
-    /// Some providers rewrite the user's own file at every boot. sshd reads the other one from the
-    /// first roll on.
-    fn edit_key_files(&self, script: &str, keys: &str) -> Result<()> {
-        let own = format!("umask 077; file=~/.ssh/authorized_keys\n{script}");
-        self.as_user(&own, keys.as_bytes())?;
-        let file = format!("/etc/ssh/authorized_keys.d/{}+workers", self.target.user);
-        let lasting = format!("umask 022; file={}\n{script}", quoted(&file));
-        self.as_root(&lasting, keys.as_bytes()).map(drop)
+        self.as_user(&format!("{OWN_KEYS}\n{REVOKE}"), keys.as_bytes())?;
+        // Also the files of earlier logins.
+        let script = format!(
+            "keys=$(cat); for file in {KEY_FOLDER}/*+workers; do echo \"$keys\" | file=$file sh -c {} || exit; done",
+            quoted(REVOKE)
+        );
+        self.as_root(&script, keys.as_bytes()).map(drop)
     }
 
     /// The fingerprint of the key with which a new connection logs in.

@@ -17,11 +17,11 @@ use crate::shell_word::quoted;
 const FIREWALLS: &str = "components/firewall/beside.sh";
 const FACTS: &str = r#"export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 echo; (. /etc/os-release && echo "system ${ID:-} ${VERSION_ID:-}"); echo "processor $(uname -m)"
-for family in 4 6; do ip -$family route show table all | sed -n 's/^default.* dev \([^ ]*\).*/\1/p' | sort -u | while read -r link; do
-    [ "$link" != lo ] || continue
-    echo "uplink $family $(cat "/sys/class/net/$link/mtu")"
-    ip -o -4 address show dev "$link" dynamic | awk '{ sub("/.*", "", $4); print "leased", $4 }'
-done; done
+ip -4 route show table all | sed -n 's/^default /route4 /p'
+link=$({ ip -4 route show default; ip -6 route show default; } | sed -n 's/.* dev \([^ ]*\).*/\1/p' | head -n 1)
+echo "uplink $(cat "/sys/class/net/$link/mtu" 2>/dev/null)"; echo "mesh $(cat /sys/class/net/wg-mesh/mtu 2>/dev/null)"
+ip -o -4 address show dev "$link" dynamic 2>/dev/null | awk '{ sub("/.*", "", $4); print "leased", $4 }'
+export WINDLASS_SSH_PORT="$(sshd -T 2>/dev/null | sed -n 's/^port //p' | head -n 1)"
 [ ! -d /run/cloud-init ] || echo "cloud yes"
 if systemctl is-active --quiet docker; then timeout 5 docker info --format 'storage {{.Driver}}'; fi 2>/dev/null"#;
 
@@ -58,8 +58,10 @@ pub struct Suitability {
     processor: String,
     memory_mib: Option<u64>,
     has_ipv4_route: bool,
-    /// The smallest of the interfaces with a default route.
+    /// That of the interface with the default route.
     mtu: Option<u32>,
+    /// That of WireGuard's interface, once a roll has created it.
+    present_mesh_mtu: Option<u32>,
     /// A private address that a router's DHCP may give to another machine. Clouds keep theirs.
     leased: Option<Ipv4Addr>,
     /// Docker's storage driver, if Docker runs.
@@ -78,7 +80,7 @@ pub fn script(files: &BuiltInFiles) -> Result<String> {
     }
     Ok(format!(
         "{FACTS}\n{}\nbeside() {{ sh -c {} beside.sh \"$@\"; }}
-if [ -e /etc/windlass/firewall.v4 ]; then beside check | sed 's/^/\\t/'; else beside probe{needs}; fi | sed 's/^/firewall /'",
+if [ -e /etc/windlass/firewall.v4 ]; then beside check 443 | sed 's/^/\\t/'; else beside probe{needs}; fi | sed 's/^/firewall /'",
         memory::SCRIPT,
         quoted(firewalls)
     ))
@@ -99,7 +101,7 @@ pub fn has_role(model: &Model, node: &NodeName, role: &str) -> bool {
 impl Suitability {
     pub fn parse(printed: &str) -> Self {
         let line = |tag: &str| Some(tagged(printed, tag).pop()?.join(" "));
-        let uplinks = tagged(printed, "uplink");
+        let number = |tag: &str| line(tag)?.parse().ok();
         let is_cloud = line("cloud").is_some();
         let leased = line("leased").and_then(|address| address.parse::<Ipv4Addr>().ok());
         let is_at_home = |address: &Ipv4Addr| {
@@ -113,10 +115,9 @@ impl Suitability {
             system: line("system").unwrap_or_else(|| "an unknown system".to_owned()),
             processor: line("processor").unwrap_or_default(),
             memory_mib: memory::parse(printed),
-            has_ipv4_route: uplinks.iter().any(|words| words.first() == Some(&"4")),
-            mtu: (uplinks.iter())
-                .filter_map(|words| words.get(1)?.parse().ok())
-                .min(),
+            has_ipv4_route: line("route4").is_some(),
+            mtu: number("uplink"),
+            present_mesh_mtu: number("mesh"),
             leased: leased.filter(is_at_home),
             storage: line("storage"),
             refusals: refusals.collect(),
@@ -152,6 +153,12 @@ impl Suitability {
         warnings.extend(memory.and_then(|mib| memory::warning(node, mib, &has_role)));
         if !self.has_ipv4_route {
             warnings.push(format!("{node} has no IPv4 default route. Containers have only IPv4, so builds and applications will not reach the internet. Add an IPv4 address at your provider."));
+        }
+        if let Some(mtu) = self
+            .mesh_mtu()
+            .filter(|mtu| self.present_mesh_mtu > Some(*mtu))
+        {
+            warnings.push(format!("The mesh's packets may be too large for the link of {node}. Set `components.wireguard.vars.mtu` to {mtu} in cluster.yaml."));
         }
         if let Some(address) = self.leased {
             warnings.push(format!("{node} has {address} from DHCP. Unless it is reserved in your router, it may change, and the node's file would then be wrong."));
@@ -195,7 +202,8 @@ pub(super) fn is_generated(label: &str) -> bool {
 mod tests {
     use super::*;
 
-    const SOUND: &str = "system debian 13\nprocessor x86_64\nuplink 4 1500\nmemory 2147483648\n";
+    const SOUND: &str =
+        "system debian 13\nprocessor x86_64\nroute4 dev eth0\nuplink 1500\nmemory 2147483648\n";
 
     #[test]
     fn each_obstacle_gets_one_warning() {
@@ -219,7 +227,9 @@ mod tests {
             ("system debian 13", "system debian", Some("unsupported")),
             ("system debian 13", "", Some("unsupported")),
             ("processor x86_64", "processor armv7l", Some("unsupported")),
-            ("uplink 4 1500", "uplink 6 1500", Some("no IPv4 default")),
+            ("route4 dev eth0", "", Some("no IPv4 default")),
+            ("", "mesh 1420", None),
+            ("uplink 1500", "uplink 1460\nmesh 1420", Some("to 1380")),
             ("", "leased 10.0.0.5", Some("from DHCP")),
             ("", "leased 192.168.1.5\ncloud yes", Some("from DHCP")),
             ("", "storage overlayfs", Some("storage driver overlayfs")),
@@ -236,10 +246,10 @@ mod tests {
     }
 
     #[test]
-    fn the_mesh_fits_the_smallest_uplink() {
+    fn the_mesh_fits_the_uplink() {
         let mtu = |printed: &str| Suitability::parse(printed).mesh_mtu();
         assert_eq!(mtu(SOUND), Some(1420));
-        assert_eq!(mtu("uplink 4 1460\nuplink 6 9000"), Some(1380));
+        assert_eq!(mtu("uplink 1460"), Some(1380));
         assert_eq!(mtu(""), None);
     }
 

@@ -156,17 +156,11 @@ impl Http01Preflight {
             };
             let address = way.address;
             let is_published = matches!(&seen, DnsLookup::These(all) if all.contains(&address));
+            let is_router = || Box::pin(self.is_own_router(wanted, host, address, (token, answer)));
             let is_excused = match what {
                 What::NoRoute => answers || unknown,
                 What::Wrong => false,
-                What::Silence
-                    if *is_known
-                        && self
-                            .is_own_router(wanted, host, address, (token, answer))
-                            .await =>
-                {
-                    true
-                }
+                What::Silence if *is_known && is_router().await => true,
                 What::Silence if !answers || !*is_known => false,
                 What::Silence if over_ipv4 && address.is_ipv6() => true,
                 // A node that is up may be silent only from here, as behind NAT without hairpinning.
