@@ -6,7 +6,7 @@ from contextlib import suppress
 from ..system import STATE, Json, remove
 
 FOLDER = STATE / "rebuilding"
-# Neither an abandoned rebuild nor an intruder on the node can hold an alert back for longer.
+# An abandoned rebuild holds the alert back for no longer. The snapshots from before a loss are kept in any case.
 LONGEST_SECONDS = 6 * 3600
 
 
