@@ -133,7 +133,7 @@ pub fn typing(cluster: &Cluster, arguments: &[&str], lines: &str) -> Result<Said
 pub fn status_says(cluster: &Cluster, words: &str) -> Result<Said> {
     let mut last = None;
     let found = wait_until(PATIENCE, || {
-        last = cluster.says(&["status"]).ok();
+        last = cluster.says(&["status", "--full"]).ok();
         last.as_ref().is_some_and(|said| said.out.contains(words))
     });
     let last = last.context("status does not run")?;

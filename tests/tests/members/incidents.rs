@@ -106,8 +106,7 @@ const OF_SITES: &[Incident] = &[
         urgent: false,
         alert: &[
             "haproxy is not running on vps2.",
-            "api.example.org is still up: refused at vps2, which DNS does not hand out.",
-            "www.example.org is degraded: refused at vps2.",
+            "As a result, www.example.org is degraded, but not down.",
             "systemctl restart haproxy",
         ],
         recovery: "haproxy is running again on vps2.",
@@ -185,8 +184,7 @@ const OF_DNS: &[Incident] = &[
         urgent: false,
         alert: &[
             "vps2 is unreachable.",
-            "DNS is degraded",
-            "www.example.org is degraded",
+            "As a result, DNS and www.example.org are degraded",
             "ssh root@",
         ],
         recovery: "vps2 is reachable again.",
@@ -266,7 +264,7 @@ const OF_THE_MESH: &[Incident] = &[Incident {
     urgent: true,
     alert: &[
         "www.example.org fails for most visitors: vps3 is cut off from the wireguard network.",
-        "galera is degraded: 2 of 3 members are up, vps3 is down",
+        "As a result, galera is degraded, but not down.",
         "journalctl -n 50 -u windlass-wireguard",
     ],
     recovery: "The wireguard network works again. www.example.org is up again.",

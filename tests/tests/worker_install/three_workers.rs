@@ -104,6 +104,9 @@ fn add_broker(owner: &Owner) -> Result<()> {
 
 fn broker_is_up(owner: &Owner) -> Result<()> {
     owner
-        .until(&["status"], "rabbitmq is up on vps1, vps2 and vps3")
+        .until(
+            &["status", "--full"],
+            "rabbitmq is up on vps1, vps2 and vps3",
+        )
         .map(drop)
 }

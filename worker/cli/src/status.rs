@@ -350,7 +350,10 @@ fn text(
         applications: &of.applications,
         remarks,
     };
-    let mut blocks = Vec::from_iter(messages.iter().map(|message| layout.message(message)));
+    let mut blocks = Vec::from_iter(messages.iter().cloned().map(|mut message| {
+        tables.drop_repetitions(&mut message);
+        layout.message(&message)
+    }));
     blocks.push(if args.full {
         tables.full(&layout)
     } else {

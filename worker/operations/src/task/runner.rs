@@ -55,7 +55,7 @@ pub(super) async fn run(
             input.can_replay(),
             "standard input is too large to be repeated for {node}: run the task with --node"
         );
-        if calls.len() > 1 && !call.task.has_plan {
+        if on_each && calls.len() > 1 && !call.task.has_plan {
             output.note(&clean(&format!("{node}: {}", call.task.name)));
         }
         match run_on_node(session, nodes, call, &mut input).await? {

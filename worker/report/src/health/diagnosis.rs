@@ -9,6 +9,7 @@ use windlass_model::ids::NodeName;
 use super::advice;
 use super::causes::FaultGraph;
 use super::facts::HealthFacts;
+use super::impact;
 use super::item::HealthItem::{
     self, Disk, Link, Node, Service, Site, Turn, Unit, Vitals, Watch, Zone,
 };
@@ -21,8 +22,6 @@ use crate::report::alert::{Alert, AlertKey, AlertKind};
 use crate::report::members;
 use crate::report::message::{Level, Message, Text};
 
-/// Further faults of one alert are counted.
-const MOST_NAMED: usize = 10;
 const MOST_ADVISED: usize = 4;
 
 /// How long a fault may last before it needs an operator.
@@ -205,13 +204,7 @@ impl<'a> Group<'a> {
             recoveries.push((effect.item.id(), recovery));
         }
         message.about = first.details();
-        for fault in others.iter().chain(&effects).take(MOST_NAMED) {
-            message.about.push(fault.problem());
-            message.about.extend(fault.details());
-        }
-        if let more @ 1.. = (others.len() + effects.len()).saturating_sub(MOST_NAMED) {
-            message.about.push(format!("And {more} more.").into());
-        }
+        message.about.extend(impact::sentences(others, &effects));
         message.about.extend(self.summaries(facts));
         if !facts.sites.is_empty() && facts.sites.iter().all(|it| it.state == HealthState::Up) {
             message.about.push("All sites are up.".into());

@@ -14,6 +14,9 @@ mod diagnosis;
 pub mod drill;
 mod facts;
 mod grid;
+mod impact;
+#[cfg(test)]
+mod impact_tests;
 mod item;
 mod sentences;
 mod serving;

@@ -1,11 +1,14 @@
 //! What `windlass status` shows below its messages.
 
+use windlass_engine::members::Standing;
+
 use super::facts::HealthFacts;
 use super::grid::HealthGrid;
-use super::summary::value_summaries;
+use super::summary::{grouped, value_summaries};
 use crate::report::applications::ApplicationTable;
 use crate::report::members;
-use crate::report::message::Text;
+use crate::report::message::{Message, Text};
+use crate::report::node_list::{MOST_NAMES, node_list};
 use crate::report::status::{self, ClusterFacts};
 use crate::report::terminal::Layout;
 
@@ -31,7 +34,9 @@ impl StatusTables<'_> {
         if !self.applications.is_empty() {
             blocks.push(self.applications.text(&self.nodes.order, layout));
         }
-        blocks.extend(self.paragraph(layout));
+        let services = self.healthy_services();
+        let services = services.map(|it| members::headline(it, &self.health.now).into());
+        blocks.extend(self.paragraph(services, layout));
         blocks.join("\n")
     }
 
@@ -52,7 +57,7 @@ impl StatusTables<'_> {
         if !self.applications.is_empty() {
             blocks.push(self.application_table(layout));
         }
-        let summaries = value_summaries(&self.health.watches, self.health.now.timestamp());
+        let summaries = self.summaries();
         if !summaries.is_empty() {
             blocks.push(
                 summaries
@@ -65,8 +70,18 @@ impl StatusTables<'_> {
         if warnings.rows().next().is_some() {
             blocks.push(warnings.text(self.health, layout));
         }
-        blocks.extend(self.paragraph(layout));
+        blocks.extend(self.paragraph(self.services_by_nodes(), layout));
         blocks.join("\n")
+    }
+
+    /// A message above the short form need not say what that shows.
+    pub fn drop_repetitions(&self, message: &mut Message) {
+        let summaries = self.summaries();
+        message.about.retain(|text| !summaries.contains(text));
+    }
+
+    fn summaries(&self) -> Vec<Text> {
+        value_summaries(&self.health.watches, self.health.now.timestamp())
     }
 
     fn application_table(&self, layout: &Layout) -> String {
@@ -81,11 +96,25 @@ impl StatusTables<'_> {
         }
     }
 
-    fn paragraph(&self, layout: &Layout) -> Option<String> {
+    fn healthy_services(&self) -> impl Iterator<Item = &Standing> {
         let standings = self.health.standings.iter();
-        let text = standings
-            .filter(|service| service.is_well() && !service.machines.is_empty())
-            .map(|service| Text::from(members::headline(service, &self.health.now)))
+        standings.filter(|service| service.is_well() && !service.machines.is_empty())
+    }
+
+    /// One sentence for all services that have the same members.
+    fn services_by_nodes(&self) -> impl Iterator<Item = Text> {
+        let services = self.healthy_services().map(|service| {
+            let nodes = Vec::from_iter(service.machines.iter().map(|member| &member.node));
+            (nodes, service.component.as_str())
+        });
+        grouped(services).into_iter().map(|(nodes, names)| {
+            let verb = if names.len() == 1 { "is" } else { "are" };
+            Text::list(names, MOST_NAMES).words(format!(" {verb} up on {}.", node_list(nodes)))
+        })
+    }
+
+    fn paragraph(&self, services: impl Iterator<Item = Text>, layout: &Layout) -> Option<String> {
+        let text = services
             .chain(self.remarks.iter().cloned())
             .reduce(|text, sentence| text.words(" ").join(sentence))?;
         Some(layout.paragraph(&text))

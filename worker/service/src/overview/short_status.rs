@@ -44,6 +44,9 @@ impl ShortStatus {
             return None;
         }
         let mut message = first.message;
+        if let Some(tables) = &tables {
+            tables.drop_repetitions(&mut message);
+        }
         message.about.extend(down_in_roll(known));
         let verdict = verdict(overview, first.mark);
         match first.mark {
