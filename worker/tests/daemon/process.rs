@@ -78,6 +78,18 @@ fn its_health_is_told_by_the_program_itself() {
 }
 
 #[test]
+fn without_git_it_refuses_to_start() {
+    let world = DaemonFixture::new();
+    let log = world.path("log");
+    let mut command = world.command();
+    command.env("PATH", world.path("no-programs"));
+    command.stderr(fs::File::create(&log).unwrap());
+    assert!(!Worker(command.spawn().unwrap()).ended().success());
+    let said = fs::read_to_string(log).unwrap();
+    assert!(said.contains("Debian package git"), "{said}");
+}
+
+#[test]
 fn a_push_to_a_worker_that_is_away_succeeds_and_is_seen_later() {
     let world = DaemonFixture::new();
     world.install_hook();

@@ -41,6 +41,19 @@ pub(super) fn isolated(most_bytes: usize) -> Command {
     git
 }
 
+/// Fails unless `git` can be run, without which a worker can fetch nothing.
+pub fn require_program() -> io::Result<()> {
+    let exit = run(
+        isolated(usize::MAX).arg("--version"),
+        Duration::from_mins(1),
+    )?;
+    if exit.status.success() {
+        return Ok(());
+    }
+    let why = format!("`git --version` fails: {}", exit.errors.trim());
+    Err(io::Error::other(why))
+}
+
 /// Fails if the command prints nothing for `patience`.
 pub(super) fn run(git: &mut Command, patience: Duration) -> io::Result<GitExit> {
     git.stdin(Stdio::null())

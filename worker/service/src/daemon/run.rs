@@ -62,6 +62,7 @@ const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
 /// Runs until SIGTERM or SIGINT, then until the active turn has ended.
 pub async fn run(config: Config) -> anyhow::Result<()> {
+    git::require_program()?;
     keys::examine(&config);
     make_private(&config.state)?;
     let _lock = lock_state(&config.state).await?;
