@@ -229,6 +229,10 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 node,
                 fate: AttemptStatus::Busy,
             },
+            // An application's release changes no host key, so the machine of this turn is gone.
+            Err(NodeError::HostKey { .. }) if ApplicationRoll::of(&self.plan).is_some() => {
+                RollEvent::GivenUp { node }
+            }
             Err(error) => RollEvent::NoAnswer {
                 node,
                 message: error.to_string(),

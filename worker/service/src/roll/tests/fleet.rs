@@ -27,6 +27,8 @@ struct Inside {
     log: Vec<String>,
     /// What `run` was given, in order.
     scripts: Vec<String>,
+    /// A machine with another host key answers for these.
+    reinstalled: BTreeSet<NodeName>,
     /// The checks that were staged, on all nodes.
     checkers: usize,
 }
@@ -72,6 +74,10 @@ impl Fleet {
 
     pub(super) fn cut(&self, name: &NodeName, time: Duration) {
         self.inside().nodes.get_mut(name).unwrap().cut_until = Some(Instant::now() + time);
+    }
+
+    pub(super) fn reinstall(&self, name: &NodeName) {
+        self.inside().reinstalled.insert(name.clone());
     }
 
     /// Waits until a worker hangs, as the fault says.
@@ -162,6 +168,10 @@ impl Fleet {
     ) -> Result<(), NodeError> {
         let mut inside = self.inside();
         inside.log.push(format!("{verb} {name}"));
+        if inside.reinstalled.contains(name) {
+            let (node, why) = (name.clone(), "another key".into());
+            return Err(NodeError::HostKey { node, why });
+        }
         let node = inside.nodes.get_mut(name).unwrap();
         node.tick();
         if fault == Some(Fault::Cut) {

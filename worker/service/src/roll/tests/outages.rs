@@ -130,6 +130,22 @@ async fn a_node_that_dies_holds_an_application_roll_up_for_minutes_only() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_application_roll_does_not_wait_for_a_reinstalled_machine() {
+    let world = RollFixture::new(None);
+    let reinstalling = async {
+        while !world.fleet.log().iter().any(|it| it == "drain b") {
+            sleep(Duration::from_millis(5)).await;
+        }
+        world.fleet.reinstall(&node("b"));
+        Instant::now()
+    };
+    let rolling = Box::pin(world.roll_unjournaled(of_application(world.plan())));
+    let (outcome, since) = tokio::join!(rolling, reinstalling);
+    assert_eq!(outcome.word(), "stuck");
+    assert!(since.elapsed() < Duration::from_secs(30));
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_application_that_may_have_killed_its_node_reaches_no_other() {
     let world = RollFixture::new(None);
     let outcome = roll(
