@@ -38,8 +38,11 @@ class Advice(WithMachine):
 
     def test_a_rebuild_holds_the_alert_back_for_some_hours(self) -> None:
         self.machine.ok(f"touch windlass-rebuild; rm data/a; {PULL}; ./program losses")
-        self.machine.fails(f"touch -d '7 hours ago' state/rebuilding/*; {PULL}; ./program losses")
-        self.machine.fails(f"touch state/rebuilding/*; rm windlass-rebuild; {PULL}; ./program losses")
+        self.machine.fails(f"rm windlass-rebuild; {PULL}; ./program losses")
+        self.machine.ok(f"touch windlass-rebuild; {PULL}; ./program losses")
+        age = """sed -i -E "s/[0-9.]{10,}/$(date -d '7 hours ago' +%s)/" state/rebuilds/*"""
+        self.machine.fails(f"{age}; {PULL}; ./program losses")
+        self.machine.fails(f"rm windlass-rebuild; {PULL}; touch windlass-rebuild; {PULL}; ./program losses")
 
     def test_latest_after_a_loss_keeps_the_replaced_files_and_the_snapshot(self) -> None:
         self.machine.ok(f"rm data/a; {PULL}; echo newer >data/b")

@@ -37,7 +37,7 @@ def root() -> Path:
     marker = path / ".windlass-store"
     is_known = record.exists() and read_json(record)["path"] == str(path)
     if is_known and not marker.exists():
-        raise Failure(f"the snapshots in {path} are gone. Mount its disk; if it is lost, delete {record} to start anew")
+        raise Failure(f"the snapshots in {path} are gone. Mount its disk; if it is lost, delete {record} to begin a new store")
     # An older store lacks the newer kinds.
     for folder in (STATE, *(path / kind for kind in KINDS)):
         if not is_known or not folder.exists():
