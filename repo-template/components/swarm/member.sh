@@ -36,6 +36,8 @@ start_docker() {
 prefer_overlay2() {
     ! grep -qsE '"(containerd-snapshotter|storage-driver)"' /etc/docker/daemon.json || return 0
     ! has_data && [ "$(dockerd --version | sed -E 's/[^0-9]*([0-9]+).*/\1/')" -ge 29 ] || return 0
+    # Where overlay2 cannot work, Docker would not start.
+    case $(stat -f -c %T /var/lib/docker 2>/dev/null || stat -f -c %T /var/lib) in ext2/ext3 | xfs | btrfs) ;; *) return 0 ;; esac
     # A roll installs Docker without starting it, but a provider's image may have.
     if [ -z "$(ls -A /var/lib/docker/containers /var/lib/docker/engine-id 2>/dev/null)" ] ||
         [ "$(timeout 60 docker info --format '{{.Driver}} {{.Images}} {{.Containers}}')" = 'overlayfs 0 0' ]; then
