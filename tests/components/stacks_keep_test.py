@@ -88,7 +88,9 @@ class Layers(Tables):
         self.enterContext(mock.patch.object(guard, "node", return_value=NODE))
         for reply in (RetryLater("vps2 is down"), {"architecture": "x86_64", "images": {}}):
             with self.subTest(reply), mock.patch.object(guard.build_peers, "ask", side_effect=[reply, reply]):
-                self.assertEqual(list(guard.sources({})), [])
+                with mock.patch.object(guard.progress, "step") as step:
+                    self.assertEqual(list(guard.sources(instance("vps2"))), [])
+                self.assertIn("because vps2 did not report", step.call_args.args[0])
                 self.assertRaises(StepError, list, guard.sources({}, is_strict=True))
 
     def test_a_container_of_another_image_store_is_reported_as_unsearched(self):

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 
 from windlass_lib import docker
@@ -73,15 +72,19 @@ def sources(spec: Json, volumes: Sequence[str] = (), is_strict: bool = False) ->
     """The data in the service's containers, with the unnamed `volumes`. Unless `is_strict`, a node may fail to report."""
     for container, name in containers(spec).items():
         found = {}
-        with suppress(*([] if is_strict else [StepError])):
+        try:
             # An older release takes an unknown verb for a query about `images`.
             message = {"verb": "layer", "container": container, "images": []}
             reply = layer.answer(container) if name == node().name else build_peers.ask(name, message, lambda _text: None)
             if "findings" not in reply:
                 raise StepError(f"{name} has an older copy of the component stacks. Roll out its update first")
             if not reply.get("is_searched", True):
-                progress.step(keep_plan.warning_of_unsearched(spec, name))
+                progress.step(keep_plan.warning_of_unsearched(spec, f"Docker on {name} does not use overlay2"))
             found = {entry["path"]: Evidence(entry["evidence"]) for entry in reply["findings"]}
+        except StepError:
+            if is_strict:
+                raise
+            progress.step(keep_plan.warning_of_unsearched(spec, f"{name or 'its node'} did not report"))
         found |= dict.fromkeys(volumes, Evidence.UNNAMED_VOLUME)
         yield from (Source(spec, name, container, Finding(*entry)) for entry in found.items())
 

@@ -249,7 +249,6 @@ def with_copies(spec: Json, keeps: list[Keep], sharing: list[str]) -> tuple[Json
     return spec, finds_all
 
 
-def warning_of_unsearched(spec: Json, node: str) -> str:
+def warning_of_unsearched(spec: Json, cause: str) -> str:
     stack, service = name_of(spec)
-    cause = f"Docker on {node} does not use overlay2"
     return f"warning: {stack}: {service} was not searched for data outside its volumes, because {cause}"
