@@ -10,7 +10,7 @@ use windlass_report::schema::variable_table;
 
 use crate::definitions::fixture::{Repository, root};
 
-const TABLES: &str = "## The starter's variables\n";
+const TABLES: &str = "## The built-in components' variables\n";
 
 fn starter() -> Components {
     let (components, findings) = component::load(&Repository::starter().snapshot);
