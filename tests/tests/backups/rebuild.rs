@@ -98,6 +98,16 @@ fn a_site_returns_with_its_data_images_worker_and_certificate() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
+fn a_site_moves_to_a_machine_with_another_address() -> Result<()> {
+    let mut scene = Scene::new(&["vps1", "homelab"])?;
+    scene.play("stop_for_the_move")?;
+    let key = scene.lab.node("vps1").sh("cat /root/.ssh/authorized_keys")?;
+    rent_anew(&mut scene.lab, "vps1", key.trim())?;
+    scene.play("move_the_node")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
 fn galera_is_rebuilt_only_when_all_members_are_lost() -> Result<()> {
     let mut scene = Scene::new(&["vps1", "vps2", "homelab"])?;
     scene.play("run_galera")?;

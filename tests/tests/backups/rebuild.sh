@@ -240,6 +240,8 @@ rebuild_galera() {
 # shellcheck source=/dev/null
 . "$project/tests/tests/backups/total-loss.sh"
 # shellcheck source=/dev/null
+. "$project/tests/tests/backups/move.sh"
+# shellcheck source=/dev/null
 . "$project/tests/tests/backups/revoke.sh"
 # shellcheck source=/dev/null
 . "$project/tests/tests/backups/s3.sh"
