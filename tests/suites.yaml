@@ -905,36 +905,22 @@ suites:
       - worker/engine/src/members/
       - worker/service/src/members/
 
-  - name: galera-transfers
+  - name: galera-data
     image: members
     needs: [mariadb]
     tests:
-      - "windlass-tests::e2e members::galera::transfers_"
+      - "windlass-tests::e2e members::galera::advice_"
       - "windlass-tests::e2e members::galera::conversions_"
+      - "windlass-tests::e2e members::galera::defaults_"
+      - "windlass-tests::e2e members::galera::transfers_"
     inputs:
       - repo-template/components/galera/
       - repo-template/components/python-library/
       - tests/components/galera_conversions.py
       - tests/components/mariadb_fixture.py
-      - tests/tests/members/galera.rs
+      - tests/tests/members/galera
       - tests/tests/members/steps.sh
-
-  - name: galera-advice
-    image: members
-    tests:
-      - "windlass-tests::e2e members::galera::advice_"
-    inputs:
-      - repo-template/components/galera/
-      - tests/tests/members/galera
       - worker/cli/src/recovery
-
-  - name: galera-defaults
-    image: members
-    tests:
-      - "windlass-tests::e2e members::galera::defaults_"
-    inputs:
-      - repo-template/components/galera/
-      - tests/tests/members/galera
 
   - name: galera-faults
     image: members
@@ -1004,12 +990,16 @@ suites:
       - tests/tests/applications/isolation.rs
       - worker/model/src/model/compose/forwards.rs
 
-  - name: applications-storage
+  - name: applications-data
     image: stack
     tests:
+      - "windlass-tests::e2e applications::data::a_resync_keeps_files_and_volumes"
+      - "windlass-tests::e2e applications::data::only_a_lasting_fault_of_an_image_fails_its_roll"
       - "windlass-tests::e2e applications::data::storage_is_left_only_with_consent"
     inputs:
+      - repo-template/components/gluster/
       - repo-template/components/stacks/
+      - repo-template/components/swarm/
       - tests/lab/images/
       - tests/tests/applications/data
 
@@ -1038,24 +1028,6 @@ suites:
       - tests/lab/images/
       - tests/tests/applications/data
       - worker/model/src/model/compose/build
-
-  - name: applications-pulls
-    image: stack
-    tests:
-      - "windlass-tests::e2e applications::data::only_a_lasting_fault_of_an_image_fails_its_roll"
-    inputs:
-      - repo-template/components/stacks/
-      - repo-template/components/swarm/
-      - tests/tests/applications/data
-
-  - name: applications-resync
-    image: stack
-    tests:
-      - "windlass-tests::e2e applications::data::a_resync_keeps_files_and_volumes"
-    inputs:
-      - repo-template/components/gluster/
-      - repo-template/components/swarm/
-      - tests/tests/applications/data
 
   - name: applications-handover
     image: stack
@@ -1173,22 +1145,14 @@ suites:
     image: stack
     tests:
       - "windlass-tests::e2e backups::rebuild::a_site"
-    inputs:
-      - worker/operations/src/backup/
-      - repo-template/components/backup
-      - worker/cli/src/rebuild.rs
-      - worker/operations/src/rebuild/
-      - tests/tests/backups
-
-  - name: backups-rebuild-galera
-    image: stack
-    tests:
       - "windlass-tests::e2e backups::rebuild::galera"
     inputs:
+      - docs/move-provider.md
       - repo-template/components/backup
-      - worker/cli/src/rebuild.rs
-      - worker/operations/src/rebuild/
       - tests/tests/backups
+      - worker/cli/src/rebuild.rs
+      - worker/operations/src/backup/
+      - worker/operations/src/rebuild/
 
   - name: backups-store
     image: stack
@@ -1314,19 +1278,10 @@ suites:
     on_demand: true
     tests:
       - "windlass-tests::e2e members::postgresql::faults_"
+      - "windlass-tests::e2e members::postgresql::major_version_"
     inputs:
       - repo-template/components/etcd/
       - repo-template/components/postgresql
-      - tests/lab/postgresql/
-      - tests/tests/members/postgresql.rs
-
-  - name: postgresql-versions
-    image: core
-    on_demand: true
-    tests:
-      - "windlass-tests::e2e members::postgresql::major_version_"
-    inputs:
-      - repo-template/components/postgresql/
       - tests/lab/postgresql/
       - tests/tests/members/postgresql.rs
 
@@ -1543,19 +1498,11 @@ suites:
       - worker/operations/src/failover/
       - worker/operations/src/setup/dns_records.rs
 
-  - name: lockouts-network
+  - name: lockouts
     image: core
-    tests: ["windlass-tests::e2e onboarding::lockouts::the_network_"]
+    tests: ["windlass-tests::e2e onboarding::lockouts::"]
     inputs:
       - repo-template/components/firewall/
-      - tests/tests/onboarding/lockouts
-      - worker/engine/src/regression/access
-      - worker/service/src/roll/access.rs
-
-  - name: lockouts-sshd
-    image: core
-    tests: ["windlass-tests::e2e onboarding::lockouts::sshd_"]
-    inputs:
       - repo-template/components/sshd/
       - tests/tests/onboarding/lockouts
       - worker/engine/src/regression/access

@@ -1,4 +1,4 @@
-"""What Galera's guard decides. The suites `galera` and `galera-transfers` have the real MariaDB."""
+"""What Galera's guard decides. The suites `galera` and `galera-data` have the real MariaDB."""
 
 import os
 import runpy

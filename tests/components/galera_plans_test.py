@@ -1,4 +1,4 @@
-"""What windlass-galera decides. The suites `galera-advice`, `-defaults` and `-conversions` have the real MariaDB."""
+"""What windlass-galera decides. The suite `galera-data` has the real MariaDB."""
 
 import unittest
 from pathlib import Path

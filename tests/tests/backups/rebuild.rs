@@ -101,7 +101,10 @@ fn a_site_returns_with_its_data_images_worker_and_certificate() -> Result<()> {
 fn a_site_moves_to_a_machine_with_another_address() -> Result<()> {
     let mut scene = Scene::new(&["vps1", "homelab"])?;
     scene.play("stop_for_the_move")?;
-    let key = scene.lab.node("vps1").sh("cat /root/.ssh/authorized_keys")?;
+    let key = scene
+        .lab
+        .node("vps1")
+        .sh("cat /root/.ssh/authorized_keys")?;
     rent_anew(&mut scene.lab, "vps1", key.trim())?;
     scene.play("move_the_node")
 }

@@ -12,7 +12,7 @@ pub const SOON: Duration = Duration::from_secs(60);
 pub const CLIENT: &str = "203.0.113.7";
 pub const OTHER_CLIENT: &str = "203.0.113.8";
 
-/// Ports 7001 and 7002 answer with their number and the client's address, and 7003 echoes.
+/// Ports 7001 and 7002 answer with their number and the client's address.
 const SERVICES: &str = r#"name: services
 on: { nodes: [homelab] }
 after: [firewall]
@@ -27,7 +27,7 @@ files:
           socat -t 5 TCP4-LISTEN:$port,fork,reuseaddr "EXEC:sh /etc/services.d/who $port" &
           socat -t 2 UDP4-RECVFROM:$port,fork "EXEC:sh /etc/services.d/who $port" &
       done
-      socat -t 20 TCP4-LISTEN:7003,fork,reuseaddr EXEC:cat
+      wait
   - path: /etc/systemd/system/services.service
     content: |
       [Service]

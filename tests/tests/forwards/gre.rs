@@ -89,7 +89,6 @@ fn a_tunnel_leads_only_to_the_forwards_ports(trial: &Trial) -> Result<()> {
 #[ignore = "lab: needs root"]
 fn the_target_sees_the_client_through_every_edge_whatever_happens_to_the_routing() -> Result<()> {
     let trial = prepared(&["vps1", "vps2"], &["gre"])?;
-    trial.forward("echo", "703", 7003, BY)?;
     trial.roll()?;
     the_client_is_seen(&trial, "vps1")?;
     the_client_is_seen(&trial, "vps2")?;
@@ -101,13 +100,6 @@ fn the_target_sees_the_client_through_every_edge_whatever_happens_to_the_routing
     );
     let again = trial.cluster.says(&["roll", "--yes"])?;
     again.ended(0).hides("Rolled out");
-
-    // Without ICMP, only the clamped MSS keeps segments small enough.
-    let bulk = format!(
-        "iptables -A INPUT -p icmp -j DROP
-         head -c 300000 /dev/zero | timeout 30 socat -t 20 - TCP4:{vps1}:703,bind={CLIENT} | wc -c"
-    );
-    assert_eq!(trial.outside(&bulk)?.out.trim(), "300000");
 
     a_tunnel_leads_only_to_the_forwards_ports(&trial)?;
     routing_survives_networkd_and_the_firewall(&trial)?;

@@ -233,7 +233,7 @@ fn expect_health(place: &StoredClusterFixture) -> Result<()> {
     };
     // If it never is, the last try shows why.
     drop(wait_until(PATIENCE, is_healthy));
-    windlass(place, "status")?.names(&["swarm is up", "galera is up"]);
+    windlass(place, "status --full")?.names(&["swarm is up", "galera is up"]);
     Ok(())
 }
 

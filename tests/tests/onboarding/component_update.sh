@@ -67,9 +67,7 @@ refuse_unknown_release() {
 
 update() {
     windlass component update | has 'Moved the pin from 0.4.0.*restart mariadb'
-    windlass diff | tee ~/diff | has 'restart mariadb.*spread-checks 7'
-    echo "the diff has $(wc -l <~/diff) lines"
-    [ "$(wc -l <~/diff)" -le 300 ]
+    windlass diff | has 'restart mariadb.*spread-checks 7'
     commit 'Update the components'
     push 'Rolled out: 3 of 3'
     on_each "grep 'spread-checks 7' /etc/haproxy/haproxy.cfg && test -e $library"

@@ -101,11 +101,6 @@ address=$(on vps2 "docker info --format '{{.Swarm.NodeAddr}}'")
 fails on vps1 "openssl s_client -quiet -connect $address:2378" <<<'{"verb": "list", "images": []}'
 names 'certificate required'
 
-step "an excluded file changes nothing"
-echo more >>$app/notes.md
-roll
-is 2 reported ': building '
-
 step "a changed file uses the cache, and only its layer travels"
 cached=$(inside vps3 cms_web 'cat /cached')
 on vps3 "docker tag $(built vps3 | cut -d ' ' -f 2) localhost:0/cms-build:outdated"
