@@ -9,7 +9,7 @@ use super::toolchain::Toolchain;
 use super::version;
 use crate::app::words::{find, is_match};
 
-const VERSIONS: [&str; 10] = ["24", "22", "20", "18", "16", "14", "12", "26", "25", "23"];
+const VERSIONS: [&str; 10] = ["26", "24", "22", "20", "18", "16", "14", "12", "25", "23"];
 const CODE_NAMES: [(&str, &str); 5] = [
     ("lts/gallium", "16"),
     ("lts/hydrogen", "18"),
