@@ -1,7 +1,7 @@
 # The worker's image, which is also the client on a Mac or Windows. From the project's root:
 #   docker build -f docker/Dockerfile -t windlass .
 # `make image` builds this same file where there is neither a Docker engine nor a registry; see docs/worker.md.
-ARG RUST_IMAGE=docker.io/library/rust:1.95-bookworm
+ARG RUST_IMAGE=docker.io/library/rust:1.100-bookworm
 ARG DEBIAN_IMAGE=docker.io/library/debian:bookworm-slim
 
 FROM ${RUST_IMAGE} AS build

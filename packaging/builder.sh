@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs a command in a Debian 12 root directory with compilers for amd64 and arm64, so that a release needs
-# Debian 12's libraries and not this machine's. The command sees target/builder as /build, and no network.
+# Debian 12's libraries and not this machine's. Debian's Rust is too old, so that of this machine is mounted.
+# The command sees target/builder as /build, and no network.
 #   builder.sh COMMAND...
 #   builder.sh --on ARCH PROGRAM ARGUMENT...   under qemu-user, if ARCH is not this machine's
 set -euo pipefail
@@ -16,9 +17,8 @@ arm64) foreign=amd64 emulator=qemu-x86_64 ;;
 esac
 if [ "$(id -u)" != 0 ]; then echo "building a release needs root: use sudo" >&2; exit 1; fi
 
-packages="rustc-web cargo-web make pkg-config zlib1g-dev crossbuild-essential-$foreign
-    libstd-rust-web-dev:$foreign zlib1g-dev:$foreign qemu-user"
-root=/var/cache/windlass-builder/$({ echo "$packages"; grep '^rust-version' Cargo.toml; } | sha256sum | cut -c1-12)
+packages="gcc libc6-dev make pkg-config zlib1g-dev crossbuild-essential-$foreign zlib1g-dev:$foreign qemu-user"
+root=/var/cache/windlass-builder/$(echo "$packages" | sha256sum | cut -c1-12)
 if [ ! -d "$root" ]; then
     echo "builder: installing Debian 12 in $root (once)" >&2
     rm -rf --one-file-system "$root.partial"
@@ -27,7 +27,7 @@ if [ ! -d "$root" ]; then
     unshare --mount mmdebstrap --variant=apt --mode=root --architectures="$native,$foreign" "${options[@]}" \
         --keyring=/usr/share/keyrings/debian-archive-keyring.gpg --dpkgopt=force-unsafe-io \
         --include="$packages" bookworm "$root.partial" - < <(debian_sources bookworm) >&2
-    mkdir "$root.partial/build"
+    mkdir "$root.partial"/{build,rust}
     mv "$root.partial" "$root"
 fi
 
@@ -36,5 +36,6 @@ if [ "$1" = --on ]; then
 fi
 build=${CARGO_TARGET_DIR:-target}/builder
 mkdir -p "$build"
-exec bwrap --ro-bind "$root" / --bind "$build" /build --proc /proc --dev /dev --tmpfs /tmp --chdir /build \
-    --unshare-net --unshare-pid --die-with-parent --clearenv --setenv PATH /usr/bin --setenv HOME /build "$@"
+exec bwrap --ro-bind "$root" / --ro-bind "$(scripts/cargo.sh --sysroot)" /rust --bind "$build" /build \
+    --proc /proc --dev /dev --tmpfs /tmp --chdir /build \
+    --unshare-net --unshare-pid --die-with-parent --clearenv --setenv PATH /rust/bin:/usr/bin --setenv HOME /build "$@"

@@ -8,6 +8,11 @@ declare -A triplets=([amd64]=x86_64-linux-gnu [arm64]=aarch64-linux-gnu)
 
 for arch in "$@"; do
     [ -n "${triplets[$arch]:-}" ] || { echo "there are releases for amd64 and arm64, not for $arch" >&2; exit 2; }
+    target=${triplets[$arch]/-/-unknown-}
+    if [ ! -d "$(scripts/cargo.sh --sysroot)/lib/rustlib/$target/lib" ]; then
+        echo "Rust lacks its library for $arch: run \`rustup target add $target\`" >&2
+        exit 1
+    fi
 done
 if [ -n "$(git status --porcelain --untracked-files=no)" ]; then
     git status --short --untracked-files=no >&2

@@ -4,6 +4,7 @@
 # build cannot replace.
 #   cargo.sh ARGUMENTS...             as that user
 #   cargo.sh --as-root ARGUMENTS...   their cargo as root, for tests that boot machines; what it wrote is theirs afterwards
+#   cargo.sh --sysroot                prints the folder of their toolchain
 set -euo pipefail
 
 as_root=
@@ -18,6 +19,7 @@ if ! command -v cargo >/dev/null; then
     echo "cargo is not in PATH${home:+, nor in $home/.cargo/bin}: install Rust from https://rustup.rs" >&2
     exit 1
 fi
+if [ "${1:-}" = --sysroot ]; then exec rustc --print sysroot; fi
 if [ -z "${home:-}" ]; then exec cargo "$@"; fi
 
 # Returns to the user what root owns in the build folders, from this run or an earlier one.

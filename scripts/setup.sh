@@ -42,7 +42,7 @@ dist) groups="build dist" ;;
 package) groups="build lab dist package" ;;
 packers) cargo_tool deb 3.8.0; cargo_tool cyclonedx 0.5.10; exit ;;
 lint) cargo_tool deny; exit ;;
-docs) command -v mdbook >/dev/null || "$(dirname "$0")/cargo.sh" install --locked --debug mdbook@0.5.2; exit ;;
+docs) command -v mdbook >/dev/null || "$(dirname "$0")/cargo.sh" install --locked --debug mdbook@0.5.4; exit ;;
 *) echo "usage: setup.sh [test [GROUP...]|demo|lab|bench|image|dist|package|packers|lint|docs]" >&2; exit 2 ;;
 esac
 if [ "$wanted" = demo ] && [ "${QUEUE:-}" = amqp ]; then groups+=" broker"; fi

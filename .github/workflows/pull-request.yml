@@ -35,7 +35,7 @@ jobs:
         run: |
           docker run --detach --init --name debian --cap-add SYS_ADMIN \
               --security-opt seccomp=unconfined --security-opt apparmor=unconfined --security-opt systempaths=unconfined \
-              --volume "$PWD:/src" --workdir /src --env CARGO_INCREMENTAL=0 rust:1.95-bookworm sleep infinity
+              --volume "$PWD:/src" --workdir /src --env CARGO_INCREMENTAL=0 rust:1.100-bookworm sleep infinity
           docker exec debian useradd --create-home --uid "$(id -u)" tester
       - name: Install packages
         run: |
@@ -43,7 +43,7 @@ jobs:
           docker exec debian rustup component add clippy rustfmt
       - name: Install cargo-nextest
         if: matrix.name != 'lint'
-        run: docker exec --user tester debian cargo install --locked --debug cargo-nextest@0.9.143
+        run: docker exec --user tester debian cargo install --locked --debug cargo-nextest@0.9.155
       # An ordinary user cannot boot the lab, so its tests are listed as skipped.
       - name: make ${{ matrix.make }}
         run: docker exec --user tester debian make ${{ matrix.make }}

@@ -23,6 +23,10 @@ jobs:
         env:
           KEY: ${{ secrets.SIGNING_KEY }}
         run: printenv KEY | sudo install -m 0600 /dev/stdin /root/signing-key.asc
+      - name: Install Rust
+        run: |
+          rustup toolchain install 1.100 --profile minimal --target aarch64-unknown-linux-gnu
+          rustup default 1.100
       - name: Build
         run: sudo make dist SIGNING_KEY=/root/signing-key.asc
       - name: Draft the release

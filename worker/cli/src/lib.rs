@@ -105,7 +105,7 @@ use worker_checkout::WorkerCheckout;
 /// Runs the program as the command line says.
 pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     // One TLS provider for the whole program. An error only means that it is installed already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(windlass_adapters::tls_client::crypto_provider().install_default());
     let words = manual::with_topic(std::env::args_os().collect());
     let mut cli = match command_help::read(&words).and_then(formats::accept) {
         Ok(cli) => cli,

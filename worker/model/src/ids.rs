@@ -96,15 +96,18 @@ macro_rules! label {
 
 label!(
     /// The name of a cluster; nodes remember which cluster they belong to.
-    ClusterName, "cluster name"
+    ClusterName,
+    "cluster name"
 );
 label!(
     /// The name of a node: the stem of its file in `nodes/`.
-    NodeName, "node name"
+    NodeName,
+    "node name"
 );
 label!(
     /// The name of a component: the name of its folder in `components/`.
-    ComponentName, "component name"
+    ComponentName,
+    "component name"
 );
 
 /// A commit id as people read it: its first twelve digits.

@@ -56,7 +56,7 @@ fn own_address() -> String {
 
 impl CertificatesFixture {
     pub(super) fn new() -> Self {
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(windlass_adapters::tls_client::crypto_provider().install_default());
         let address = own_address();
         let options = Options {
             address: address.clone(),
@@ -286,7 +286,7 @@ clusters:
         let pem = fs::read(pem).unwrap();
         let chain = CertificateDer::pem_slice_iter(&pem).map(Result::unwrap);
         let key = PrivateKeyDer::from_pem_slice(&pem).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(windlass_adapters::tls_client::crypto_provider());
         let config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .unwrap()

@@ -103,7 +103,7 @@ fn a_zone_inherits_the_records_of_the_zone_above() {
 fn directory(body: &'static str, requests: Arc<AtomicUsize>) -> (String, String) {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let key = PrivateKeyDer::try_from(made.signing_key.serialize_der()).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(windlass_adapters::tls_client::crypto_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()
@@ -132,7 +132,7 @@ fn directory(body: &'static str, requests: Arc<AtomicUsize>) -> (String, String)
 
 #[tokio::test]
 async fn the_worker_asks_each_directory_and_warns_once() {
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(windlass_adapters::tls_client::crypto_provider().install_default());
     let requests = Arc::new(AtomicUsize::new(0));
     let (mut authorities, mut roots) = (Vec::new(), Vec::new());
     for (name, body) in [

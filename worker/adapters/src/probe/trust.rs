@@ -136,7 +136,7 @@ impl Current {
         for text in &texts.roots {
             roots.add_parsable_certificates(CertificateDer::pem_slice_iter(text).flatten());
         }
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(crate::tls_client::crypto_provider());
         let judge = WebPkiServerVerifier::builder_with_provider(
             Arc::new(roots.clone()),
             Arc::clone(&provider),

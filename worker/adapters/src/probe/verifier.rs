@@ -66,7 +66,7 @@ pub(super) enum Verification {
 impl Verification {
     pub(super) fn config(self) -> Result<Arc<ClientConfig>, ProbeError> {
         let protocol = matches!(self, Self::Skip).then(|| b"http/1.1".to_vec());
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(crate::tls_client::crypto_provider());
         let mut config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|error| ProbeError::Tls(format!("no TLS version is usable: {error}")))?

@@ -100,7 +100,7 @@ const CHILD: &str = "WINDLASS_TEST_QUEUE";
 async fn publish_for_ever(path: &str) {
     let queue = EmbeddedQueue::new(Store::open(path.as_ref()).unwrap(), Duration::from_secs(60));
     let cluster: ClusterName = "example".parse().unwrap();
-    for n in 0_u64.. {
+    for n in 0..=u64::MAX {
         let event = Event::new(
             super::super::EventKind::Moved,
             "/test",

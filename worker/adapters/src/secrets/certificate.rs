@@ -30,7 +30,7 @@ pub fn usable(pem: &str) -> Result<CertificateFacts, (Code, String)> {
     let leaf = LeafCertificate::parse(first.clone()).map_err(unreadable)?;
     let key = PrivateKeyDer::from_pem_slice(pem.as_bytes())
         .map_err(|_| unreadable("it contains no usable private key".to_owned()))?;
-    let provider = rustls::crypto::ring::default_provider();
+    let provider = crate::tls_client::crypto_provider();
     match CertifiedKey::from_der(chain, key, &provider) {
         Ok(_) => Ok(CertificateFacts {
             serial: leaf.serial.clone(),

@@ -104,7 +104,7 @@ pub fn private_folder() -> std::io::Result<tempfile::TempDir> {
 
 fn random() -> anyhow::Result<[u8; 32]> {
     let mut bytes = [0; 32];
-    let source = rustls::crypto::ring::default_provider().secure_random;
+    let source = crate::tls_client::crypto_provider().secure_random;
     let filled = source.fill(&mut bytes);
     filled.map_err(|_| anyhow!("this machine gives no random numbers"))?;
     Ok(bytes)

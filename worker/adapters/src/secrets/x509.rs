@@ -114,7 +114,7 @@ pub fn fits(chain: &str, key: &str) -> Result<(), String> {
     let certificates = certificates.map_err(|error| format!("the chain is not PEM: {error}"))?;
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
         .map_err(|_| "the private key cannot be read".to_owned())?;
-    let provider = rustls::crypto::ring::default_provider();
+    let provider = crate::tls_client::crypto_provider();
     let pair = CertifiedKey::from_der(certificates, key, &provider);
     pair.map(drop)
         .map_err(|error| format!("chain and key do not match: {error}"))

@@ -89,31 +89,45 @@ macro_rules! checked_text {
 
 checked_text!(
     /// The name of a role, a network, a certificate, a site: a-z, 0-9 and, within, `-`.
-    Label, check_label, "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
+    Label,
+    check_label,
+    "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
 );
 checked_text!(
     /// A host's full name, kept in lower case and ASCII, without a dot at its end.
-    HostName, check_host, DOTTED
+    HostName,
+    check_host,
+    DOTTED
 );
 checked_text!(
     /// A domain name; unlike a host's it may be a single label.
-    DomainName, check_domain, DOTTED
+    DomainName,
+    check_domain,
+    DOTTED
 );
 checked_text!(
     /// A host name, also of a single label, or `*.` before one.
-    CertName, check_cert_name, WITH_WILDCARD
+    CertName,
+    check_cert_name,
+    WITH_WILDCARD
 );
 checked_text!(
     /// An IP address or a host name.
-    Host, check_address, WITH_ADDRESS
+    Host,
+    check_address,
+    WITH_ADDRESS
 );
 checked_text!(
     /// A user on a node.
-    UserName, check_user, "^[a-z_][a-z0-9_-]{0,31}$"
+    UserName,
+    check_user,
+    "^[a-z_][a-z0-9_-]{0,31}$"
 );
 checked_text!(
     /// The path of a URL: begins with `/`, no white space, no quotes.
-    UrlPath, check_url_path, "^/[!#-&(-\\[\\]-~]*$"
+    UrlPath,
+    check_url_path,
+    "^/[!#-&(-\\[\\]-~]*$"
 );
 
 fn shown(value: &str) -> String {

@@ -385,7 +385,8 @@ impl Rebuild<'_> {
         let words = ["status".to_owned(), "--wait".to_owned(), head];
         WorkerLink::open(self.session)?.windlass_until(&words, is_held_up)?;
         if is_repeated && steps::require_set_up(self.session, &self.rendered.model, lost).is_err() {
-            self.rolls.retry()?;
+            // The caller asks the nodes what came of it.
+            let _ = self.rolls.retry()?;
         }
         Ok(())
     }

@@ -85,15 +85,15 @@ fn number(bytes: &[u8], offset: usize, size: usize) -> Option<usize> {
 
 /// The newest version that the loader insists on. The offsets are those of ELF64, see elf(5).
 fn needed_glibc(elf: &[u8]) -> Option<u32> {
-    let sections = elf.get(number(elf, 40, 8)?..)?.chunks_exact(64);
+    let (sections, _) = elf.get(number(elf, 40, 8)?..)?.as_chunks::<64>();
     let content = |header: &[u8]| {
         elf.get(number(header, 24, 8)?..)?
             .get(..number(header, 32, 8)?)
     };
     let needs = sections
-        .clone()
-        .find(|header| number(header, 4, 4) == Some(SHT_GNU_VERNEED))?;
-    let names = content(sections.clone().nth(number(needs, 40, 4)?)?)?;
+        .iter()
+        .find(|header| number(*header, 4, 4) == Some(SHT_GNU_VERNEED))?;
+    let names = content(sections.get(number(needs, 40, 4)?)?)?;
     let mut newest = None;
     for library in linked_entries(content(needs)?) {
         for version in linked_entries(library.get(number(library, 8, 4)?..)?) {

@@ -66,7 +66,8 @@ fn message(dns: &Dns, texts: &Texts) -> Result<Message, String> {
     let mut whole: Option<Message> = None;
     for (target, texts) in texts {
         let at = name(target)?;
-        let old = Record::from_rdata(at.clone(), 0, RData::TXT(TXT::new(Vec::new())));
+        // Only its name and type count.
+        let old = Record::from_rdata(at.clone(), 0, txt("")?);
         let cleared = delete_rrset(old, zone.clone(), false);
         let all = match &mut whole {
             Some(all) => {
@@ -76,11 +77,16 @@ fn message(dns: &Dns, texts: &Texts) -> Result<Message, String> {
             none => none.insert(cleared),
         };
         for text in texts {
-            let data = RData::TXT(TXT::new(vec![text.clone()]));
-            all.add_update(Record::from_rdata(at.clone(), TTL, data));
+            all.add_update(Record::from_rdata(at.clone(), TTL, txt(text)?));
         }
     }
     whole.ok_or_else(|| "the order has no challenges".to_owned())
+}
+
+fn txt(text: &str) -> Result<RData, String> {
+    let data = TXT::try_from(text.to_owned());
+    data.map(RData::TXT)
+        .map_err(|error| format!("a challenge does not fit into a TXT record: {error}"))
 }
 
 fn name(text: &str) -> Result<Name, String> {

@@ -455,9 +455,13 @@ mod tests {
         let location = location.replace("PORT", &socket.port().to_string());
         let made = rcgen::generate_simple_self_signed(["other.test".to_owned()]).unwrap();
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-        let config = ServerConfig::builder()
-            .with_no_client_auth()
-            .with_single_cert(vec![made.cert.der().clone()], key.into());
+        let config = ServerConfig::builder_with_provider(
+            windlass_adapters::tls_client::crypto_provider().into(),
+        )
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth()
+        .with_single_cert(vec![made.cert.der().clone()], key.into());
         let config = Arc::new(config.unwrap());
         std::thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
@@ -475,7 +479,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_redirects_that_an_authority_accepts_are_followed() {
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(windlass_adapters::tls_client::crypto_provider().install_default());
         let host: HostName = "shop.test".parse().unwrap();
         let refused = Some("301 Moved Permanently");
         for (start, expected) in [

@@ -156,7 +156,7 @@ fn is_outdated(report: &Report, observed: &Observed) -> bool {
         return false;
     };
     // A worker may have rendered a node's files for an earlier commit, which the node then names.
-    let commit = Some(report.commit.as_str()).filter(|_| is_by_hand(report));
+    let commit = is_by_hand(report).then_some(report.commit.as_str());
     let changed = |(state, left): &(&NodeState, Left)| !is_left(state, *left, commit);
     let later = |state: &NodeState| turn(state).is_some_and(|turn| generation(turn.fence) > own);
     touched.iter().any(changed) || observed.states().any(later)

@@ -230,7 +230,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             }
             _ => false,
         };
-        Ok(Some(planned).filter(|_| is_after))
+        Ok(is_after.then_some(planned))
     }
 
     /// The report of the first commit that contains the merge; if it was tried again, of the last

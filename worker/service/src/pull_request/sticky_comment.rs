@@ -53,7 +53,7 @@ pub(super) async fn ruled<F: ForgeReader>(
         let may = forge.may_merge(&comment.author, branch).await?;
         if may == MergeRight::Yes || (holds && may != MergeRight::No) {
             held = holds.then(|| comment.author.login.clone());
-            ruled = ruled.max(Some(comment.id).filter(|_| comment.is_numbered()));
+            ruled = ruled.max(comment.is_numbered().then_some(comment.id));
         }
     }
     Ok((ruled, held))

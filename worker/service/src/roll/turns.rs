@@ -205,6 +205,7 @@ where
     }
 
     /// Checks that the turn is still due, and claims the nodes for it.
+    #[expect(clippy::result_large_err, reason = "it is what the turn came to")]
     async fn take_over(
         &self,
         plan: &Plan,

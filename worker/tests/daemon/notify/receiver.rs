@@ -92,7 +92,7 @@ impl Receiver {
 fn server_config(dir: &Path) -> Arc<ServerConfig> {
     let chain = vec![CertificateDer::from_pem_file(dir.join("server.pem")).unwrap()];
     let key = PrivateKeyDer::from_pem_file(dir.join("server.key")).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(windlass_adapters::tls_client::crypto_provider());
     let builder = ServerConfig::builder_with_provider(provider);
     let builder = builder.with_safe_default_protocol_versions().unwrap();
     Arc::new(

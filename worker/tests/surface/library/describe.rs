@@ -187,7 +187,7 @@ impl Writer<'_> {
 
     fn implementation(&mut self, block: &ItemImpl) {
         let owner = self.spell.enter(&block.self_ty);
-        let of_trait = (block.trait_.as_ref()).map(|(_, path, _)| self.spell.trait_name(path));
+        let of_trait = (block.trait_.as_ref()).map(|(path, _)| self.spell.trait_name(path));
         if self.spell.saw_private || !self.spell.saw_public || has(&block.attrs, "doc(hidden)") {
             return;
         }

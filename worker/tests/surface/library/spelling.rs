@@ -3,7 +3,10 @@
 
 use quote::ToTokens;
 use syn::visit_mut::{self, VisitMut};
-use syn::{FnArg, Generics, Item, ReturnType, Signature, Type, TypeParamBound, parse_quote};
+use syn::{
+    FnArg, Generics, Item, Receiver, ReceiverKind, ReturnType, Safety, Signature, Type,
+    TypeParamBound, parse_quote,
+};
 
 use super::crates::{self, Crates, Target};
 
@@ -73,7 +76,7 @@ impl<'a> Speller<'a> {
     pub(super) fn signature(&mut self, signature: &Signature) -> String {
         let inputs: Vec<String> = (signature.inputs.iter())
             .map(|input| match input {
-                FnArg::Receiver(receiver) => format!("self: {}", self.ty(&receiver.ty)),
+                FnArg::Receiver(receiver) => format!("self: {}", self.ty(&type_of(receiver))),
                 FnArg::Typed(typed) => self.ty(&typed.ty),
             })
             .collect();
@@ -82,7 +85,10 @@ impl<'a> Speller<'a> {
             ReturnType::Type(_, ty) => format!(" -> {}", self.ty(ty)),
         };
         let asyncness = signature.asyncness.map_or("", |_| "async ");
-        let unsafety = signature.unsafety.map_or("", |_| "unsafe ");
+        let unsafety = match signature.safety {
+            Safety::Unsafe(_) => "unsafe ",
+            _ => "",
+        };
         let generics = self.generics(&signature.generics);
         format!(
             "{asyncness}{unsafety}fn{generics}({}){output}",
@@ -160,4 +166,14 @@ fn text(tokens: &impl ToTokens) -> String {
         text = text.replace(from, to);
     }
     text.trim_end_matches(',').to_owned()
+}
+
+fn type_of(receiver: &Receiver) -> Type {
+    match &receiver.kind {
+        ReceiverKind::Reference(_, lifetime, mutability) => {
+            parse_quote!(&#lifetime #mutability Self)
+        }
+        ReceiverKind::Typed(_, ty) => (**ty).clone(),
+        _ => parse_quote!(Self),
+    }
 }

@@ -61,7 +61,7 @@ async fn probe(extra_ca: Option<PathBuf>, probe: Probe) -> ProbeResult {
 }
 
 async fn probe_within(timeout: Duration, extra_ca: Option<PathBuf>, probe: Probe) -> ProbeResult {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = crate::tls_client::crypto_provider().install_default();
     let mut prober = NetProber::new(extra_ca.as_deref()).unwrap();
     prober.timeout = timeout;
     prober.probe(&gate(probe)).await

@@ -35,7 +35,7 @@ async fn ask(prober: &NetProber, probe: Probe) -> ProbeResult {
 
 #[tokio::test]
 async fn what_ends_in_an_authoritys_root_is_trusted_without_a_ca_file() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = crate::tls_client::crypto_provider().install_default();
     let authority = Authority::new();
     let (leaf, key) = authority.signed(&["blog.example.org"], 2020, 2200);
     let (_server, address) = openssl(&authority, &leaf, &key).await;
@@ -53,7 +53,7 @@ async fn what_ends_in_an_authoritys_root_is_trusted_without_a_ca_file() {
 
 #[tokio::test]
 async fn a_ca_file_that_changes_is_read_again() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = crate::tls_client::crypto_provider().install_default();
     let (old, new) = (Authority::new(), Authority::new());
     let (leaf, key) = new.signed(&["blog.example.org"], 2020, 2200);
     let (_server, address) = openssl(&new, &leaf, &key).await;
@@ -75,7 +75,7 @@ async fn a_ca_file_that_changes_is_read_again() {
 /// must be reverted for it.
 #[tokio::test]
 async fn one_that_was_ordered_and_ends_during_a_roll_holds_nothing_up() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = crate::tls_client::crypto_provider().install_default();
     let authority = Authority::new();
     let mut params = CertificateParams::new(vec!["blog.example.org".to_owned()]).unwrap();
     params.serial_number = Some(vec![0x2a, 0x17].into());

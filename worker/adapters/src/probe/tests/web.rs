@@ -369,7 +369,7 @@ async fn tls_refuses_a_server_whose_key_is_not_the_certificates() {
     let key = rustls::crypto::ring::sign::any_supported_type(&other).unwrap();
     let chain = vec![leaf.der().clone(), authority.middle.der().clone()];
     let shown = SingleCertAndKey::from(CertifiedKey::new(chain, key));
-    let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
+    let provider = std::sync::Arc::new(crate::tls_client::crypto_provider());
     let config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()

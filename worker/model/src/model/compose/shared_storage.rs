@@ -18,7 +18,7 @@ pub(super) fn check(stacks: &[Stack], findings: &mut Findings) {
                     continue;
                 };
                 for node in &service.nodes {
-                    let node = Some(node).filter(|_| !mount.is_remote());
+                    let node = (!mount.is_remote()).then_some(node);
                     let (other, there, is_server_there) = *writers
                         .entry((node, place.clone()))
                         .or_insert((stack, mount, is_server));

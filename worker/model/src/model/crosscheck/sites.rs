@@ -139,7 +139,7 @@ fn node_at<'a>(model: &'a Model, address: &Host) -> Option<&'a str> {
 
 /// The finding for a name that no name server knows, without a place.
 pub(super) fn unresolvable(address: &Host) -> Option<Finding> {
-    let name = Some(address.as_str()).filter(|_| address.ip().is_none())?;
+    let name = address.ip().is_none().then_some(address.as_str())?;
     let last = name.rsplit('.').next()?;
     let error = |why: &str| Finding::error(codes::UPSTREAM, format!("{name} {why}"));
     // Some private zones end in `local`, and some name servers know bare names.

@@ -35,7 +35,7 @@ impl HostChange {
             let mains = self.old.first().zip(self.new.first());
             let below = mains.and_then(|(old, new)| {
                 let label = host.strip_suffix(&format!(".{old}"))?;
-                Some(format!("{label}.{new}")).filter(|_| !self.new.contains(old))
+                (!self.new.contains(old)).then(|| format!("{label}.{new}"))
             });
             let new = self.renamed.get(host).cloned().or(below);
             let new = new.unwrap_or_else(|| host.clone());

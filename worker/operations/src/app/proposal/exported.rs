@@ -98,8 +98,8 @@ pub(super) fn take_old_servers(
     let retains_database = proposal.options.settings.database == Some(DatabaseOption::None);
     let old = values.iter().filter_map(|(name, value)| {
         let kind = export::old_server(name, value)?;
-        Some((export::host_of(value)?, kind))
-            .filter(|_| kind == ServerKind::Redis || !retains_database)
+        let host = export::host_of(value)?;
+        (kind == ServerKind::Redis || !retains_database).then_some((host, kind))
     });
     let old = BTreeMap::from_iter(old);
     let mut servers = BTreeMap::new();

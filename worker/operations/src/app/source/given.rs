@@ -299,7 +299,7 @@ fn recipe_of(
 fn context_of(file: &Path, dir: &Path, root: &Path, args: &AddOptions) -> Result<PathBuf> {
     let is_own_project =
         frameworks::is_project(folder_of(file)) && folder_of(file).starts_with(dir);
-    let given = Some(dir).filter(|_| args.source.file.is_some() && !is_own_project);
+    let given = (args.source.file.is_some() && !is_own_project).then_some(dir);
     let context = match &args.source.context {
         Some(context) => dir
             .join(context)

@@ -20,7 +20,7 @@ pub fn text(findings: &Findings, verdict: &str) -> io::Result<String> {
         ("failures", failed.as_str()),
         ("errors", "0"),
     ];
-    let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
+    let mut writer = Writer::new_with_indent(Vec::new(), ' ', 2);
     writer
         .create_element("testsuites")
         .with_attributes(totals)

@@ -75,7 +75,7 @@ impl AcmeFixture {
 
     pub(super) async fn with(options: Options) -> Self {
         // As `cli::main` does.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(windlass_adapters::tls_client::crypto_provider().install_default());
         let http_port = free_port();
         let pebble = Pebble::start(http_port, options);
         let world = Self {

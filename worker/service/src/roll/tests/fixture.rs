@@ -137,7 +137,7 @@ impl Mortal {
         }
         let lived = self
             .left
-            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| n.checked_sub(1));
+            .try_update(Ordering::SeqCst, Ordering::SeqCst, |n| n.checked_sub(1));
         lived
             .map(drop)
             .map_err(|_| JournalError::Store(StoreError::Closed))
