@@ -405,10 +405,11 @@ pub fn program() -> anyhow::Result<PathBuf> {
         return Ok(path.into());
     }
     let own = std::env::current_exe()?;
+    // A test is in PROFILE/build/PACKAGE/HASH/out.
     let found = own
         .ancestors()
         .skip(1)
-        .take(2)
+        .take(5)
         .map(|dir| dir.join("windlass"))
         .find(|path| path.is_file());
     found.context("the program windlass is not built: run `cargo build -p windlass` first")

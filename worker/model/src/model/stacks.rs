@@ -7,19 +7,19 @@ use super::compose::stack::{Service, Stack};
 pub(super) const STACKS: &str = "stacks";
 
 #[easy_ext::ext(ModelStacksExt)]
-pub impl Model {
+impl Model {
     /// All stacks, ordered by name.
-    fn stacks(&self) -> impl Iterator<Item = &Stack> {
+    pub fn stacks(&self) -> impl Iterator<Item = &Stack> {
         let all = self.definitions.get(STACKS).into_iter().flatten();
         all.filter_map(|(_, defined)| defined.stack.as_deref())
     }
 
-    fn stack(&self, name: &str) -> Option<&Stack> {
+    pub fn stack(&self, name: &str) -> Option<&Stack> {
         self.definitions.get(STACKS)?.get(name)?.stack.as_deref()
     }
 
     /// The services of all stacks.
-    fn services(&self) -> impl Iterator<Item = &Service> {
+    pub fn services(&self) -> impl Iterator<Item = &Service> {
         self.stacks().flat_map(|stack| stack.services.values())
     }
 }

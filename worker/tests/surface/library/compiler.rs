@@ -12,13 +12,16 @@ pub(super) fn import_errors(facade: &str, paths: &BTreeSet<&str>) -> Option<Stri
     let imports = paths.iter().map(|path| format!("use {path} as _;\n"));
     fs::write(&source, imports.collect::<String>()).unwrap();
 
-    let test_binary = env::current_exe().unwrap();
-    let dependencies = test_binary.parent().unwrap();
-    let library = newest_library(dependencies, facade);
+    let folders = output_folders();
+    let library = newest_library(&folders, facade);
     let output = Command::new(Path::new(env!("CARGO")).with_file_name("rustc"))
         .args(["--edition=2024", "--crate-type=lib", "--emit=metadata"])
         .arg("--allow=warnings")
-        .arg(format!("-Ldependency={}", dependencies.display()))
+        .args(
+            folders
+                .iter()
+                .map(|it| format!("-Ldependency={}", it.display())),
+        )
         .arg(format!("--extern={facade}={}", library.display()))
         .arg("--out-dir")
         .args([folder.path(), &source])
@@ -27,14 +30,28 @@ pub(super) fn import_errors(facade: &str, paths: &BTreeSet<&str>) -> Option<Stri
     (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = fs::read_dir(folder).into_iter().flatten();
+    entries.map(|entry| entry.unwrap().path())
+}
+
+/// Cargo builds each crate, and this test, in its own `build/PACKAGE/HASH/out`.
+fn output_folders() -> Vec<PathBuf> {
+    let test = env::current_exe().unwrap();
+    let packages = entries(test.ancestors().nth(4).unwrap());
+    let builds = packages.flat_map(|package| entries(&package));
+    builds.map(|build| build.join("out")).collect()
+}
+
 /// Cargo keeps one for each set of features. The one in this test is current, so the newest is too.
-fn newest_library(dependencies: &Path, name: &str) -> PathBuf {
+fn newest_library(folders: &[PathBuf], name: &str) -> PathBuf {
     let prefix = format!("lib{name}-");
-    let entries = fs::read_dir(dependencies).unwrap().map(Result::unwrap);
-    let libraries = entries.filter(|entry| {
-        let file = entry.file_name().to_string_lossy().into_owned();
+    let files = folders.iter().flat_map(|folder| entries(folder));
+    let libraries = files.filter(|path| {
+        let file = path.file_name().unwrap().to_string_lossy();
         file.starts_with(&prefix) && file.ends_with(".rlib")
     });
-    let newest = libraries.max_by_key(|entry| entry.metadata().unwrap().modified().unwrap());
-    newest.expect("the library is beside the test").path()
+    let newest = libraries.max_by_key(|path| path.metadata().unwrap().modified().unwrap());
+    let newest = newest.expect("the library was built with the test");
+    newest.with_extension("rmeta")
 }
