@@ -10,7 +10,8 @@ CALM = 8
 # An orderly shutdown takes some seconds to reach the services.
 LATEST_ONSET = 20
 RESOLVED = "Resolved"
-UNREACHABLE = "is unreachable"
+# A release that meets a reinstalled machine is refused, until the replacement has its host key.
+IS_AWAY = re.compile(r"is unreachable|was not rolled out: vps\d presents an SSH host key")
 WAS_AWAY = re.compile(r"stopped responding|was probably offline")
 
 
@@ -57,7 +58,7 @@ def false_alerts(titles: Sequence[str], node: str, sent_in_outage: int) -> list[
     """Only this node had a fault, so an alert must say that it is away, or was. Once it serves again, only the latter is true."""
 
     def is_true(index: int, title: str) -> bool:
-        is_timely = WAS_AWAY.search(title) or UNREACHABLE in title and index < sent_in_outage
+        is_timely = WAS_AWAY.search(title) or IS_AWAY.search(title) and index < sent_in_outage
         return bool(is_timely) and set(re.findall(r"vps\d", title)) == {node}
 
     return [it for index, it in enumerate(titles) if RESOLVED not in it and not is_true(index, it)]
