@@ -24,7 +24,7 @@ contents "$program" packed
 
 echo "package: trying cargo install --git"
 # Cargo would take what it built from an earlier commit as current.
-rm -rf "$CARGO_TARGET_DIR"/debug/.fingerprint/windlass-*
+rm -rf "$CARGO_TARGET_DIR"/debug/build/windlass{,-*}
 scripts/cargo.sh install --quiet --locked --debug --git "file://$PWD" --rev "$(git rev-parse HEAD)" --root "$work" windlass
 contents "$work/bin/windlass" installed
 diff --recursive "$work/packed" "$work/installed"

@@ -10,12 +10,13 @@ use super::version;
 use crate::app::words::{find, is_match};
 
 const VERSIONS: [&str; 10] = ["26", "24", "22", "20", "18", "16", "14", "12", "25", "23"];
-const CODE_NAMES: [(&str, &str); 5] = [
+const CODE_NAMES: [(&str, &str); 6] = [
     ("lts/gallium", "16"),
     ("lts/hydrogen", "18"),
     ("lts/iron", "20"),
     ("lts/jod", "22"),
     ("lts/krypton", "24"),
+    ("lts/lithium", "26"),
 ];
 /// The tools whose build is a folder of static files.
 const STATIC_BUILD: &str = r"\b(vite|react-scripts|vue-cli-service|astro|parcel) build";
