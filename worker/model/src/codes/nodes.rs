@@ -7,6 +7,7 @@ super::codes! {
          a turn, the node's rollback timer restores the last confirmed release.";
     HOST_KEY = "WL502", "a node's SSH host key does not match the pinned key",
         "The machine's host key is not in `ssh.host_keys` of the node's file. If the machine was reinstalled, \
+         run `windlass node replace NODE`. If only its key has changed, \
          pin the key that `cat /etc/ssh/ssh_host_ed25519_key.pub` prints on its console (not one fetched over \
          the network). Otherwise someone may be intercepting the connection.";
     NODE_REFUSED = "WL503", "a node refused a request",
