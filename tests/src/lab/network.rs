@@ -38,9 +38,10 @@ pub(super) fn create(lab: u8) -> Result<()> {
     let outside = format!("{}/24", address(lab, 1));
     let host = format!("{}/24", address(lab, 2));
     run(&["ip", "netns", "add", &ns])?;
+    // Without an address of its own, a bridge takes that of a port, and changes it when that machine is turned off.
     let inside = format!(
         "link set lo up\n\
-         link add {BRIDGE} type bridge\n\
+         link add {BRIDGE} address 02:00:00:00:00:01 type bridge\n\
          address add {outside} dev {BRIDGE}\n\
          link set {BRIDGE} up\n"
     );

@@ -25,7 +25,7 @@ from .roll import deploy, manual, new_machine, pauses
 from .status import crashes, logs, queries, release, status, usage
 from .status.socket import serve as serve_status
 from .storage import consent
-from .swarm import jobs, settled
+from .swarm import jobs, records, settled
 from .swarm.spec import STACK
 
 STEPS = {
@@ -180,7 +180,7 @@ def _run(arguments: argparse.Namespace) -> int:
         case "undrain":
             drain.reopen()
         case step:
-            with lock.exclusive():
+            with lock.exclusive(), records.retried_without_quorum():
                 STEPS[step](load_all())
     return 0
 

@@ -129,7 +129,8 @@ fn full_name(unit: &str) -> Option<String> {
         Some((stem, kind)) if KINDS.contains(&kind) => (stem, kind),
         _ => (unit, "service"),
     };
-    let is_one = !stem.is_empty() && !stem.starts_with('-') && !stem.ends_with('@');
+    let is_one =
+        stem.contains(char::is_alphanumeric) && !stem.starts_with('-') && !stem.ends_with('@');
     (is_one && stem.chars().all(allowed)).then(|| format!("{stem}.{kind}"))
 }
 
@@ -147,6 +148,7 @@ mod tests {
             named("systemctl enable --quiet --now -- app@1.service web.timer 2>/dev/null || true"),
             ["app@1.service", "web.timer"]
         );
+        assert!(named(r"systemctl stop '\''job-*'\''").is_empty());
         let checked =
             "sh -eu -c 'if systemctl is-active --quiet -- a; then systemctl reload -- a\nfi'";
         assert_eq!(named(checked), ["a.service"]);

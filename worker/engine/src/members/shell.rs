@@ -147,6 +147,21 @@ pub fn once(command: &Command) -> Command {
     }
 }
 
+/// An action as a rollback runs it: "not yet" leaves a mark, instead of a stuck node. Its text stays
+/// unquoted, because the units that it names are read from it.
+pub fn undo_or_later(command: &Command) -> Command {
+    let mark = mark(&command.component, DueMark::Apply);
+    let on_exit = shell_quote(&format!(
+        "if [ $? = {NOT_YET} ] && [ -e \"$WINDLASS_WAIT\" ]; then\n{mark}exit 0\nfi"
+    ));
+    let ScriptView { directives, body } = ScriptView::of(&command.run);
+    let body = &format!("trap {on_exit} EXIT\n(\n{body}\n)\n");
+    Command {
+        run: ScriptView { directives, body }.stored(),
+        ..command.clone()
+    }
+}
+
 /// A `once` that leaves a mark after any failure.
 pub(crate) fn once_or_later(command: &Command) -> Command {
     let run = shell_quote(&command.run);

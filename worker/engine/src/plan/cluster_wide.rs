@@ -131,6 +131,15 @@ impl<'a> Fitting<'a> {
             if (is_new || acts || self.is_marked(&node, &own.name)) && !self.is_ready(&node, own) {
                 let label = format!("after the last turn: {} is applied", own.name);
                 defer(turn, &own.name, is_new, label);
+            } else if self
+                .held(&node, &own.name)
+                .is_some_and(|held| !held.needs.is_empty())
+            {
+                // The node may be cut off from the members when it rolls back.
+                let steps = turn.backward.iter_mut();
+                for step in steps.filter(|step| step.component == own.name) {
+                    *step = shell::undo_or_later(step);
+                }
             }
         }
     }

@@ -8,6 +8,7 @@ use windlass_model::yaml::At;
 
 use super::fixtures::{PlanFixture, bundle, component, gate, member, node, release, says, state};
 use super::{Plan, Turn};
+use crate::members::shell;
 use crate::plan::KnownGatesExt as _;
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
@@ -290,6 +291,8 @@ fn a_node_whose_member_is_down_is_skipped_unless_the_turn_may_repair_it() {
     let plan = changing(["out", "in", "in"], &app, &["other"]).plan();
     assert_eq!(skipped(&plan), ["a: its turn waits until db is up there"]);
     assert_eq!(labels(&turn(&plan, "b").forward), ["reload app"]);
+    let undone = &turn(&plan, "b").backward[0];
+    assert_eq!(*undone, shell::undo_or_later(&turn(&plan, "b").forward[0]));
     let plan = changing(["out", "in", "in"], &app, &["db", "other"]).plan();
     for steps in [&turn(&plan, "a").forward, &turn(&plan, "a").backward] {
         assert!(labels(steps).contains(&"after the last turn: app is applied"));

@@ -7,6 +7,8 @@ mod keeper;
 mod listener;
 mod memory;
 mod probing;
+#[cfg(test)]
+mod shell_tests;
 mod stall;
 mod steps;
 

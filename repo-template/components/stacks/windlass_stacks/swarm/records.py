@@ -3,6 +3,8 @@
 import hashlib
 import hmac
 import json
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from functools import cache
 
 from windlass_lib import docker
@@ -16,9 +18,22 @@ KIND, STACK, VALUE = "windlass.record", "windlass.record.stack", "windlass.recor
 @cache
 def swarm() -> Json:
     info: Json = docker.call("GET", "/info")["Swarm"]
-    if not info.get("Cluster"):
+    # Without a leader, Docker reports a cluster with empty fields.
+    if not (info.get("Cluster") or {}).get("ID"):
         raise RetryLater(f"this node is not a manager of a swarm with quorum: {info.get('Error') or info['LocalNodeState']}")
     return info
+
+
+@contextmanager
+def retried_without_quorum() -> Iterator[None]:
+    """A node that is cut off fails at any call, which says nothing against the release."""
+    try:
+        yield
+    except DockerError:
+        swarm.cache_clear()
+        with suppress(DockerError):
+            swarm()
+        raise
 
 
 def digest(value: object) -> str:
