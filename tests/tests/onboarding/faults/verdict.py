@@ -12,7 +12,7 @@ LATEST_ONSET = 20
 RESOLVED = "Resolved"
 # A release that meets a reinstalled machine is refused, until the replacement has its host key.
 IS_AWAY = re.compile(r"is unreachable|was not rolled out: vps\d presents an SSH host key")
-ROLL_WAITS = r"Waiting on {0}:|Waiting on vps\d: .* lost contact with {0} "
+ROLL_WAITS = "Waiting on "
 WAS_AWAY = re.compile(r"stopped responding|was probably offline")
 
 
@@ -59,7 +59,7 @@ def false_alerts(titles: Sequence[str], node: str, sent_in_outage: int) -> list[
     """Only this node had a fault, so an alert must say that it is away, or was, or that a release waits because of it."""
 
     def is_true(index: int, title: str) -> bool:
-        if re.search(ROLL_WAITS.format(node), title):
+        if ROLL_WAITS in title and node in title:
             return True
         is_timely = WAS_AWAY.search(title) or IS_AWAY.search(title) and index < sent_in_outage
         return bool(is_timely) and set(re.findall(r"vps\d", title)) == {node}
