@@ -13,6 +13,8 @@ RESOLVED = "Resolved"
 # A release that meets a reinstalled machine is refused, until the replacement has its host key.
 IS_AWAY = re.compile(r"is unreachable|was not rolled out: vps\d presents an SSH host key")
 ROLL_WAITS = "Waiting on "
+# A new machine may take minutes to copy the shared files.
+IS_HEALING = 'the check "no files wait for healing" fails'
 WAS_AWAY = re.compile(r"stopped responding|was probably offline")
 
 
@@ -55,11 +57,11 @@ def outage(orders: Sequence[Order], node: str, began: float, ended: float) -> fl
     return longest
 
 
-def false_alerts(titles: Sequence[str], node: str, sent_in_outage: int) -> list[str]:
+def false_alerts(titles: Sequence[str], node: str, sent_in_outage: int, is_replaced: bool) -> list[str]:
     """Only this node had a fault, so an alert must say that it is away, or was, or that a release waits because of it."""
 
     def is_true(index: int, title: str) -> bool:
-        if ROLL_WAITS in title and node in title:
+        if ROLL_WAITS in title and node in title or is_replaced and IS_HEALING in title:
             return True
         is_timely = WAS_AWAY.search(title) or IS_AWAY.search(title) and index < sent_in_outage
         return bool(is_timely) and set(re.findall(r"vps\d", title)) == {node}
