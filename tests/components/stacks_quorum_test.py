@@ -17,6 +17,6 @@ class Quorum(unittest.TestCase):
             ({"Swarm": {"Cluster": {"ID": ""}, "Error": "The swarm does not have a leader."}}, RetryLater),
             (DockerError("no socket"), DockerError),
         ]:
-            with self.subTest(answer), mock.patch.object(records.docker, "call", side_effect=[answer]):
-                with self.assertRaises(expected), records.retried_without_quorum():
-                    raise DockerError(f"{NODE.name}: context deadline exceeded")
+            self.enterContext(mock.patch.object(records.docker, "call", side_effect=[answer]))
+            with self.subTest(answer), self.assertRaises(expected), records.retried_without_quorum():
+                raise DockerError(f"{NODE.name}: context deadline exceeded")
