@@ -180,10 +180,11 @@ fn a_way_that_is_broken_is_a_finding_that_names_the_node() {
     });
 }
 
-/// A self-signed certificate for one name, with its key.
+/// A self-signed certificate for one name, with a key of the default type.
 fn made(name: &str) -> String {
-    let made = rcgen::generate_simple_self_signed(vec![name.to_owned()]).unwrap();
-    format!("{}{}", made.cert.pem(), made.signing_key.serialize_pem())
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
+    let params = rcgen::CertificateParams::new(vec![name.to_owned()]).unwrap();
+    params.self_signed(&key).unwrap().pem() + &key.serialize_pem()
 }
 
 #[test]

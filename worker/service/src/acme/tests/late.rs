@@ -17,7 +17,7 @@ fn certificate(ago: u64, left: u64) -> (String, SecretText) {
     let now = std::time::SystemTime::now();
     params.not_before = (now - Duration::from_secs(ago)).into();
     params.not_after = (now + Duration::from_secs(left)).into();
-    let key = KeyPair::generate().unwrap();
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let own = params.self_signed(&key).unwrap();
     (own.pem(), SecretText::new(&key.serialize_pem()))
 }
