@@ -57,11 +57,16 @@ pub fn secret(kind: KeyKind, name: &str) -> anyhow::Result<SecretText> {
             let mut parameters = rcgen::CertificateParams::new([subject.to_owned()])?;
             let common = rcgen::DnType::CommonName;
             parameters.distinguished_name.push(common, subject);
-            let key = rcgen::KeyPair::generate()?;
+            let key = x509_key()?;
             parameters.self_signed(&key)?.pem() + &key.serialize_pem()
         }
     };
     Ok(SecretText::new(text.trim_end()))
+}
+
+/// Components rely on this curve, whatever rcgen's default is.
+fn x509_key() -> Result<rcgen::KeyPair, rcgen::Error> {
+    rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }
 
 /// The public half, if the kind has one. No error quotes the secret.
@@ -144,6 +149,12 @@ mod tests {
             public.as_deref(),
             Some("hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo=")
         );
+    }
+
+    #[test]
+    fn an_x509_key_is_on_p_256() {
+        let key = x509_key().unwrap();
+        assert!(key.is_compatible(&rcgen::PKCS_ECDSA_P256_SHA256));
     }
 
     #[test]
