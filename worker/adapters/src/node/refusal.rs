@@ -40,7 +40,8 @@ pub(super) fn refused(
         let why = format!(
             "no key of {host} is among `ssh.host_keys` in its file; if the machine was reinstalled, run \
              `windlass node replace {node}`; if only its key has changed, pin the key \
-             that `cat /etc/ssh/ssh_host_ed25519_key.pub` prints on its console"
+             that `cat /etc/ssh/ssh_host_ed25519_key.pub` prints on its console; otherwise someone may be \
+             intercepting the connection"
         );
         return NodeError::HostKey { node, why };
     }
