@@ -28,3 +28,7 @@ class RetryLater(StepError):
     """Windlass waits and tries again, or tries a task on the next node."""
 
     status = NOT_HERE
+
+
+class NoQuorum(RetryLater):
+    """This node is cut off from the swarm's leader, so even a rollback must be repeated later."""

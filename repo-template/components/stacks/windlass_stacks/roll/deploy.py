@@ -17,7 +17,7 @@ from ..builds import stored
 from ..database import guard as database_guard
 from ..definitions import Service, Stack, is_rollback, node
 from ..diagnosis import data, first_release
-from ..errors import RetryLater, StepError
+from ..errors import NoQuorum, RetryLater, StepError
 from ..handover import drain, handover, memory
 from ..handover.plan import Usage
 from ..images import facts as image_facts, images, prefetch
@@ -300,9 +300,10 @@ def _forget_records(stacks: list[Stack]) -> None:
 def _lenient_in_rollback() -> Iterator[None]:
     """A rollback restores all that it can. Failing it would block the roll that brings the repair."""
     try:
-        yield
+        with records.retried_without_quorum():
+            yield
     except StepError as error:
-        if not is_rollback():
+        if not is_rollback() or isinstance(error, NoQuorum):
             raise
         print(f"after the rollback, {error}", flush=True)
 

@@ -10,7 +10,7 @@ from functools import cache
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
-from ..errors import RetryLater
+from ..errors import NoQuorum
 
 KIND, STACK, VALUE = "windlass.record", "windlass.record.stack", "windlass.record.value"
 
@@ -20,7 +20,7 @@ def swarm() -> Json:
     info: Json = docker.call("GET", "/info")["Swarm"]
     # Without a leader, Docker reports a cluster with empty fields.
     if not (info.get("Cluster") or {}).get("ID"):
-        raise RetryLater(f"this node is not a manager of a swarm with quorum: {info.get('Error') or info['LocalNodeState']}")
+        raise NoQuorum(f"this node is not a manager of a swarm with quorum: {info.get('Error') or info['LocalNodeState']}")
     return info
 
 
