@@ -38,16 +38,16 @@ class Verdicts(unittest.TestCase):
 
     def test_an_alert_must_name_the_faulty_node_alone_and_end(self):
         titles = ["vps1 is unreachable.", "vps3 is unreachable.", "Cannot read the repository.", "Resolved: vps1 is reachable."]
-        self.assertEqual(verdict.false_alerts(titles, "vps1", 4, False), titles[1:3])
+        self.assertEqual(verdict.false_alerts(titles, "vps1", 4, is_replaced=False, is_releasing=False), titles[1:3])
         self.assertFalse(verdict.are_resolved(titles))
         self.assertTrue(verdict.are_resolved(titles[::3]))
         self.assertFalse(verdict.are_resolved([titles[0], "Resolved: the backups are recent."]))
 
     def test_an_alert_is_false_if_it_is_late_or_has_another_subject(self):
         titles = ["The disk of vps1 is full.", "vps1 is unreachable.", "vps1 stopped responding in its turn."]
-        self.assertEqual(verdict.false_alerts(titles, "vps1", 1, False), titles[:2])
+        self.assertEqual(verdict.false_alerts(titles, "vps1", 1, is_replaced=False, is_releasing=False), titles[:2])
 
-    def test_a_waiting_release_must_name_the_node_and_healing_needs_a_replacement(self):
+    def test_waiting_needs_a_roll_and_the_node_and_healing_needs_a_replacement(self):
         titles = ["Waiting on vps1: vps3 is down", "Waiting on vps1: no image", f"gluster: {verdict.IS_HEALING} on vps1."]
-        self.assertEqual(verdict.false_alerts(titles, "vps3", 0, False), titles[1:])
-        self.assertEqual(verdict.false_alerts(titles, "vps3", 0, True), titles[1:2])
+        for is_replaced, is_releasing, false in [(False, False, titles), (False, True, titles[1:]), (True, False, titles[1:2])]:
+            self.assertEqual(verdict.false_alerts(titles, "vps3", 0, is_replaced=is_replaced, is_releasing=is_releasing), false)

@@ -174,7 +174,7 @@ class Trial:
         late = verdict.failed_again(orders, node, began, ended)
         lines = [f"{it.edge} at {it.began - began:.0f} s: {it.error}" for it in late[:3] + late[3:][-1:]]
         self.require(not late, "\n      ".join([f"{len(late)} orders failed after the outage:", *lines]))
-        self.judge_alerts(node, sent_in_outage, fault.kind == "replace")
+        self.judge_alerts(fault, node, sent_in_outage)
 
     def go_on_working(self) -> None:
         number = self.commit_release()
@@ -183,11 +183,13 @@ class Trial:
         self.type("windlass backup now")
         self.step("has_every_order")
 
-    def judge_alerts(self, node: str, sent_in_outage: int, is_replaced: bool) -> None:
+    def judge_alerts(self, fault: Fault, node: str, sent_in_outage: int) -> None:
         self.await_(lambda: verdict.are_resolved(titles()), "an alert is not resolved", 200)
         for title in titles():
             self.say(f"   alert: {title}")
-        self.require(not verdict.false_alerts(titles(), node, sent_in_outage, is_replaced), "an alert was false")
+        is_replaced, is_releasing = fault.kind == "replace", bool(fault.release_lead)
+        false = verdict.false_alerts(titles(), node, sent_in_outage, is_replaced=is_replaced, is_releasing=is_releasing)
+        self.require(not false, "an alert was false")
 
 
 def main(results: Path, text: str) -> None:

@@ -57,11 +57,14 @@ def outage(orders: Sequence[Order], node: str, began: float, ended: float) -> fl
     return longest
 
 
-def false_alerts(titles: Sequence[str], node: str, sent_in_outage: int, is_replaced: bool) -> list[str]:
+def false_alerts(titles: Sequence[str], node: str, sent_in_outage: int, *, is_replaced: bool, is_releasing: bool) -> list[str]:
     """Only this node had a fault, so an alert must say that it is away, or was, or that a release waits because of it."""
 
     def is_true(index: int, title: str) -> bool:
-        if ROLL_WAITS in title and node in title or is_replaced and IS_HEALING in title:
+        # A replacement rolls out the new host key.
+        if ROLL_WAITS in title and node in title and (is_releasing or is_replaced):
+            return True
+        if is_replaced and IS_HEALING in title:
             return True
         is_timely = WAS_AWAY.search(title) or IS_AWAY.search(title) and index < sent_in_outage
         return bool(is_timely) and set(re.findall(r"vps\d", title)) == {node}
