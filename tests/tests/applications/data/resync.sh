@@ -1,10 +1,11 @@
 #!/bin/bash
-# The commands that alerts advise for a broken member or a new machine keep its files and volumes.
+# The commands that alerts advise for a broken member or a new machine keep its files and volumes. A member that was cut off catches up.
 # shellcheck source=tests/tests/applications/data/owner.sh
 . "$(dirname "$0")/owner.sh"
 
 resync() { windlass resync "$1" vps3 --confirm vps3; }
 has_page() { [ "$(on vps3 'windlass-stacks exec wiki web sh -c "cat /a/file"')" = page ]; }
+runs() { [ "$(on vps3 'windlass-stacks exec wiki web sh -c "cat /version"')" = "app:$1" ]; }
 
 windlass component add gluster >/dev/null
 sed -i 's/\[swarm/&, gluster/' nodes/vps?.yaml
@@ -23,6 +24,34 @@ on vps3 "rmdir /var/lib/windlass-stacks/data-is-here/wiki; docker kill $(contain
 eventually on vps3 'windlass-stacks status wiki | grep "stacks moved wiki"'
 windlass run stacks moved wiki --yes
 eventually has_page
+
+step "a node that rolls back without the swarm's leader gets its former container when it rejoins"
+edit wiki s/app:1/app:2/
+mkdir components/cut
+cat >components/cut/component.yaml <<'END'
+name: cut
+on: { nodes: [vps3] }
+after: [stacks]
+files: [{ path: /etc/cut, content: cut }]
+apply:
+  - run: |
+      [ -z "${WINDLASS_ROLLBACK-}" ] || exit 0
+      iptables -t raw -I PREROUTING -p tcp -m multiport --ports 2377 -j DROP
+      exit 1
+END
+fails roll
+on vps3 'docker ps --format "{{.Image}}" | grep app:2'
+fails windlass status
+names 'stacks' vps3
+on vps3 'iptables -t raw -D PREROUTING 1'
+eventually on vps3 'docker node ls'
+git reset --quiet --hard HEAD~
+windlass roll --yes
+eventually runs 1
+edit wiki s/app:1/app:3/
+roll
+runs 3
+has_page
 
 step "a member of the swarm"
 said=$(windlass run swarm erase-preview)
