@@ -77,7 +77,7 @@ a_member_that_is_voted_out_keeps_its_rows() {
         INSERT INTO hits SELECT seq, 0 FROM seq_1_to_201; ALTER TABLE hits ENGINE = InnoDB; UPDATE hits SET n = 1 WHERE id = 1'
     eventually gives vps2 "SHOW STATUS LIKE 'wsrep_cluster_size'" 'wsrep_cluster_size 2'
     windlass 1 status
-    names 'voted it out.*shop.hits.*windlass resync galera vps1'
+    names 'voted it out.*windlass resync galera vps1' 'whose rows differed[^:]*: shop.hits on'
     windlass 0 resync galera vps1 --confirm vps1
     names 'vps1: A copy is kept in /var/lib/mysql.kept'
     all_have 'SELECT COUNT(*) FROM shop.hits' 0
