@@ -153,7 +153,10 @@ impl Node {
             "--net",
             "--pid",
         ]);
-        command.args(["--root", "--wd", "--", "sh", "-c", script]);
+        // A shutdown briefly stops all processes. nsenter would stop with its child, and nothing
+        // would continue it, so a shell forks instead.
+        command.args(["--root", "--wd", "--no-fork", "--"]);
+        command.args(["sh", "-c", r#"sh -c "$0"; exit $?"#, script]);
         command
             .env_clear()
             .env("HOME", "/root")
