@@ -53,8 +53,9 @@ init_of() {
 on() {
     local init
     init=$(init_of "$1") || return
+    # shellcheck disable=SC2016 # the inner shell forks, for the reason in tests/src/lab/node.rs
     env -i HOME=/root LC_ALL=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-        nsenter --target "$init" --mount --uts --ipc --net --pid --root --wd -- sh -c "$2"
+        nsenter --target "$init" --mount --uts --ipc --net --pid --root --wd --no-fork -- sh -c 'sh -c "$0"; exit $?' "$2"
 }
 
 api() { on "$WORKER" "curl -fsS --max-time 20 'http://127.0.0.1:8320$1'"; }
