@@ -123,7 +123,8 @@ dumps_loaded() {
     printf 'engine: postgresql\npassword: copy_db\nusers: [{ name: auditor, password: auditor_db }]\n' >databases/copy.yaml
     deploy 'Add databases for two dumps'
 
-    on vps1 'windlass-postgresql exec pg_dump --format=custom notes' >"$OWNER/notes.dump"
+    # To a redirected file, pg_dump appends a second table of contents, whose end no restore needs.
+    on vps1 'windlass-postgresql exec pg_dump --format=custom notes' | cat >"$OWNER/notes.dump"
     loaded copy "$OWNER/notes.dump"
     contains 0001_initial sql copy 'SET ROLE auditor; SELECT name FROM django_migrations'
     loaded shop "$SCRIPTS/../../components/dumps/from-mysql-9.sql.gz"
