@@ -219,6 +219,12 @@ fn lost_nodes_leave_the_answers(lab: &Lab, cluster: &Cluster) -> Result<()> {
     vps3.join()?;
     println!("a killed node left the answers after {killed:?}, one that was cut off after {cut:?}");
     assert!(killed.as_secs() < 40 && cut.as_secs() < 40);
+    // Gossip recovers later than raft. Until then, the next loss would count as the second of three.
+    let sees_all = |name: &&str| {
+        let alive = lab.node(name).sh("consul members | grep -c ' alive '");
+        alive.is_ok_and(|count| count.trim() == "3")
+    };
+    wait_until(PATIENCE, || THREE.iter().all(sees_all))?;
     status_says(cluster, ALL_IN).map(drop)
 }
 
