@@ -249,6 +249,8 @@ cut_off() {
     kill $!
     mkdir /run/windlass-db-proxy
     for address in 198.19.33.2 10.83.0.1; do ip address add $address dev lo; done
+    # -dW: a warning would be logged at every reload.
+    haproxy -dW -c -f /etc/windlass/db-proxy/haproxy.cfg
     haproxy -f /etc/windlass/db-proxy/haproxy.cfg &>proxy.log &
     within 30 '*one,BACKEND*,DOWN,*' socat 'EXEC:echo show stat!!STDOUT' UNIX:/run/windlass-db-proxy/stats
     within 30 '"mariadb=down mesh=down shared=down"' readiness 192.0.2.11 site.cluster.example.org
