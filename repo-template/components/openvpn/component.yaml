@@ -44,7 +44,7 @@ secrets:
     make: x509
     each: node
     renew: &stolen { manual: true, note: "It needs a roll from home: see `windlass help openvpn`." }
-  # The key of tls-crypt: packets without it get no answer.
+  # The secret in the key of tls-crypt: packets without that key get no answer.
   - { name: openvpn_crypt, make: random, renew: *stolen }
 
 offers:

@@ -127,7 +127,8 @@ fn behind_one_tunnel() -> Result<Home> {
 #[ignore = "lab: needs root"]
 fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
     let home = behind_one_tunnel()?;
-    let (homelab, vps1) = (home.lab.node("homelab"), home.lab.node("vps1"));
+    the_former_key_of_tls_crypt_is_handed_over(&home)?;
+    let homelab = home.lab.node("homelab");
     let active = "/var/lib/windlass-openvpn/vps1/active";
     homelab.sh(&format!("cp {active} /root/before.conf"))?;
 
@@ -136,20 +137,17 @@ fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
     said.ended(0).names(&["Rolled out"]);
     is_settled(&home)?;
 
-    // The old certificate is refused, although its packets still pass tls-crypt.
-    let refusals = "journalctl -u windlass-openvpn@home | grep -c 'VERIFY ERROR' || true";
-    let before = vps1.sh(refusals)?;
-    let trusting = format!(
-        "sed -e '/^<ca>/,/^<.ca>/d' -e '/^dev/d' /root/before.conf; sed -n '/^<ca>/,/^<.ca>/p' {active}"
-    );
-    homelab.sh(&format!(
-        "({trusting}) >/root/old.conf; systemd-run --quiet --unit old openvpn --config /root/old.conf --dev null"
-    ))?;
-    home.until("vps1 refuses the old key", || {
-        vps1.sh(refusals).is_ok_and(|now| now != before)
-    })?;
-    homelab.sh("systemctl stop old")?;
-    is_settled(&home)?;
+    // A handshake that the client abandons would keep the right keys out for a minute.
+    dials_until(
+        &home,
+        "cat /root/before.conf",
+        "tls-crypt unwrapping failed",
+    )?;
+    // A thief can derive the new key of tls-crypt, and gets the new CA from the repository.
+    let (ca, crypt) = ("/^<ca>/,/^<.ca>/", "/^<tls-crypt>/,/^<.tls-crypt>/");
+    let thief =
+        format!("sed '{ca}d; {crypt}d' /root/before.conf; sed -n '{ca}p; {crypt}p' {active}");
+    dials_until(&home, &thief, "VERIFY ERROR")?;
 
     home.cluster
         .replace("cluster.yaml", "[homelab, vps1]", "[vps1, homelab]")?;
@@ -159,6 +157,41 @@ fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
     said.ended(0).names(&["Rolled out"]);
     is_settled(&home)?;
     serves_wiki(&home)
+}
+
+/// 0.6.0 derived that key from the secret alone.
+fn the_former_key_of_tls_crypt_is_handed_over(home: &Home) -> Result<()> {
+    let script = "components/openvpn/windlass-openvpn";
+    let now = r#"certificates "$etc/$name.terms" | LC_ALL=C sort"#;
+    let key = || {
+        let active = "/var/lib/windlass-openvpn/home/active";
+        let digest = format!("sed -n '/^<tls-crypt>/,/^<.tls-crypt>/p' {active} | sha256sum");
+        home.lab.node("vps1").sh(&digest)
+    };
+    for (from, to) in [(now, "# 0.6.0"), ("# 0.6.0", now)] {
+        let before = key()?;
+        home.cluster.replace(script, from, to)?;
+        home.cluster.commit("Derive the key otherwise")?;
+        let said = home.says_outside(&["roll", "--yes"])?;
+        said.ended(0).names(&["Rolled out"]);
+        is_settled(home)?;
+        assert_ne!(key()?, before);
+    }
+    Ok(())
+}
+
+/// Runs a second client at home, with what `configuration` prints, until vps1 logs the refusal.
+fn dials_until(home: &Home, configuration: &str, refusal: &str) -> Result<()> {
+    let (homelab, vps1) = (home.lab.node("homelab"), home.lab.node("vps1"));
+    let count = format!("journalctl -u windlass-openvpn@home | grep -c '{refusal}' || true");
+    let before = vps1.sh(&count)?;
+    homelab.sh(&format!(
+        "({configuration}) | sed '/^dev/d' >/root/old.conf
+        systemd-run --quiet --collect --unit old openvpn --config /root/old.conf --dev null"
+    ))?;
+    home.until(refusal, || vps1.sh(&count).is_ok_and(|now| now != before))?;
+    homelab.sh("systemctl stop old")?;
+    is_settled(home)
 }
 
 #[test]
