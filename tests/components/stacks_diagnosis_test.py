@@ -139,6 +139,8 @@ class Logs(Tables):
             ("with a password", node + "db", {"URL": "postgres://a:b@db/a"}, (POSTGRES,), "env --secret URL!"),
             ("localhost", refused + "5432", "set --database postgres!"),
             ("beside its own", refused + "5432", {"DB_HOST": "localhost", "HOST": "localhost"}, (POSTGRES,), "env DB_HOST=pg!"),
+            ("a module", "ModuleNotFoundError: No module named 'payments'", {"REDIS_URL": "redis://cache"}, None),
+            ("a file", "FileNotFoundError: [Errno 2] No such file or directory: 'a'", {"A": "mysql://sql/a"}, None),
             ("a helper of its own", refused + "4000", None),
             ("a database that starts", "Error: connect ECONNREFUSED 10.0.1.4:5432", None),
         ]
@@ -152,6 +154,8 @@ class Logs(Tables):
             ("relative", "PermissionError: [Errno 13] Permission denied: 'data/a'", [data], folder),
             ("SQLite", "sqlite3.OperationalError: unable to open database file", [data], folder),
             ("elsewhere", denied + "'/app/database/a'", [data], None),
+            ("in a longer word", "Error: DatabaseAccessException: /app/data/a is corrupt", [data], None),
+            ("in another one", "Error: no rolePermission in /app/data/a", [data], None),
             ("the volume is writable", denied + "'/app/data/a'", [], None),
             ("a folder would hide its files", denied + "'/app/data/a'", [replace(data, is_empty=False)], "!"),
             ("no word of a command", denied + "'/a/b'", [data, Volume("shop_b", "/a", True), Volume("c", "/$(id)", True)], "!"),

@@ -34,8 +34,9 @@ PYDANTIC_FIELD = re.compile(r"^([A-Za-z]\w{2,63})\n +[Ff]ield required", re.MULT
 CONNECTION_VARIABLES = {"DATABASE_URL": "", "REDIS_URL": "redis"}
 
 NAME = r"([A-Za-z][\w.-]{0,99}\w)"
+# An error code must begin a word: ENOTFOUND is also in ModuleNotFoundError.
 UNRESOLVED = re.compile(
-    r"(?i)ENOTFOUND|EAI_AGAIN|no such host|server misbehaving|name or service not known|failure in name resolution|getaddrinfo"
+    r"(?i)\bENOTFOUND|EAI_AGAIN|no such host|server misbehaving|name or service not known|failure in name resolution|getaddrinfo"
     r"|name does not resolve|(translate|resolve) host|unknown (mysql )?(server )?host|UnknownHost|host not found|bad address"
     r"|non-existing domain|failed to lookup address|can't reach database server|Errno -[235]\b"
 )
@@ -55,7 +56,9 @@ SERVERS = {
 }
 DATABASE = re.compile(r"(?i)(^|_)(db|database|pghost)($|_)")
 
-DENIED = re.compile(r"(?i)permission denied|EACCES|EPERM|AccessDenied|not permitted|not writ(e?able)|(can ?not|unable to) write")
+DENIED = re.compile(
+    r"(?i)permission denied|\bE(ACCES|PERM)|AccessDenied|not permitted|not writ(e?able)|(can ?not|unable to) write"
+)
 SQLITE_DENIED = re.compile(r"(?i)unable to open (the )?database file|SQLITE_CANTOPEN|readonly database")
 PATH = re.compile(r"[\w.-]*/[\w./-]*")
 
