@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, chown};
+use std::io::Write as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{fs, io};
@@ -120,10 +121,18 @@ impl Passes {
         for (suite, (digest, seconds)) in &self.suites {
             writeln!(text, "{suite:<24} {digest:<34} {seconds:>4}")?;
         }
-        fs::write(&self.file, text)?;
+        // Written in place, the file could be empty after a power loss, or for another run that reads it.
+        let folder = self.file.parent().context("it is in no folder")?;
+        let mut new = tempfile::Builder::new()
+            .suffix("~")
+            .permissions(fs::Permissions::from_mode(0o666))
+            .tempfile_in(folder)?;
+        new.write_all(text.as_bytes())?;
+        new.as_file().sync_all()?;
         // Under sudo it must stay writable for the owner of the checkout. Other users cannot give it away.
-        let folder = fs::metadata(self.file.parent().context("it is in no folder")?)?;
-        _ = chown(&self.file, Some(folder.uid()), Some(folder.gid()));
+        let owner = fs::metadata(folder)?;
+        _ = chown(new.path(), Some(owner.uid()), Some(owner.gid()));
+        new.persist(&self.file)?;
         Ok(())
     }
 }
