@@ -82,10 +82,10 @@ only_the_public_ports_are_open() {
 
 backups_can_be_restored() {
     local name list
-    windlass run backups checksums
-    windlass run backups logs
-    windlass run backup-store pull
-    windlass run backup-store drill
+    run_scheduled backups checksums
+    run_scheduled backups logs
+    run_scheduled backup-store pull
+    run_scheduled backup-store drill
     list=$(windlass run backup-store list)
     for name in galera/vps{1,2,3} volume/{shop_receipts,blog_content} folder/homelab_git; do contains "$name" echo "$list"; done
 }

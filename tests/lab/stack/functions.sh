@@ -28,6 +28,18 @@ fetch() {
         --resolve "$2.example.org:443:$(public "$1")" "${@:4}" "https://$2.example.org$3"
 }
 
+# run_scheduled COMPONENT TASK: a node refuses the task while its timer runs it. No other failure is retried.
+run_scheduled() {
+    local printed status
+    keep_trying 300 3 is_admitted "$@" || true
+    echo "$printed"
+    return "$status"
+}
+is_admitted() {
+    printed=$(windlass run "$@" 2>&1) && status=0 || status=$?
+    [[ $printed != *'the task is already running'* ]]
+}
+
 icinga_alerts() { on homelab 'journalctl -q -o cat -t icinga-alert'; }
 
 # set_release NUMBER: of the shop, which makes the next push build an image.

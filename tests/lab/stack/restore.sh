@@ -12,14 +12,14 @@ quiet_second() {
 
 deleted_data_is_restored() {
     local before
-    windlass run backup-store pull
+    run_scheduled backup-store pull
     before=$(quiet_second)
     on vps2 'mariadb -e "DELETE FROM shop.orders" && find /srv/shared/shop/receipts -type f -delete'
     if has_all vps2 "mariadb -NBe 'SELECT reference FROM shop.orders'" 2>/dev/null; then fail 'no row was deleted'; fi
     if has_all vps2 "grep -rh '' /srv/shared/shop/receipts" 2>/dev/null; then fail 'no file was deleted'; fi
 
-    windlass run backups logs
-    windlass run backup-store pull
+    run_scheduled backups logs
+    run_scheduled backup-store pull
     contains 'It shrank' windlass run backup-store list
     windlass run backups restore shop "$before" --yes
     windlass run backups restore volume/shop_receipts "$before" --yes
