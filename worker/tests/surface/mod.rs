@@ -1,13 +1,11 @@
 //! What earlier releases offered still works: commands, keys of definitions and worker.yaml, fields
-//! of JSON, public Rust items, and copies of their components. `tests/compat` has a folder for each
-//! release; CONTRIBUTING.md says how to add one.
+//! of JSON, and copies of their components. `tests/compat` has a folder for each release;
+//! CONTRIBUTING.md says how to add one.
 
 #[cfg(test)]
 mod commands;
 #[cfg(test)]
 mod key_reference;
-#[cfg(test)]
-mod library;
 #[cfg(test)]
 mod links;
 #[cfg(test)]

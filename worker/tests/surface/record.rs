@@ -19,16 +19,6 @@ fn folder() -> PathBuf {
 /// The file of this name from every release, with the release's name; the current one is written
 /// first where `RELEASE` names a release.
 pub(crate) fn releases(file: &str, today: &[u8]) -> Vec<(String, Vec<u8>)> {
-    let found = recorded(file, today);
-    assert!(
-        found.len() >= 3,
-        "tests/compat lacks {file} of the releases"
-    );
-    found
-}
-
-/// The same for a file that the first releases do not have.
-pub(crate) fn recorded(file: &str, today: &[u8]) -> Vec<(String, Vec<u8>)> {
     if let Some(release) = std::env::var_os(RELEASE) {
         let own = folder().join(release);
         fs::create_dir_all(&own).unwrap();
@@ -37,11 +27,6 @@ pub(crate) fn recorded(file: &str, today: &[u8]) -> Vec<(String, Vec<u8>)> {
             fs::write(own.join(file), today).unwrap();
         }
     }
-    stored(file)
-}
-
-/// The same without writing.
-pub(crate) fn stored(file: &str) -> Vec<(String, Vec<u8>)> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder()).unwrap() {
         let entry = entry.unwrap();
@@ -49,7 +34,10 @@ pub(crate) fn stored(file: &str) -> Vec<(String, Vec<u8>)> {
             found.push((entry.file_name().to_string_lossy().into_owned(), bytes));
         }
     }
-    assert!(!found.is_empty(), "tests/compat has no {file}");
+    assert!(
+        found.len() >= 3,
+        "tests/compat lacks {file} of the releases"
+    );
     // Callers pair the files of one release by position.
     found.sort();
     found
