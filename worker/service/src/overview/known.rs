@@ -100,10 +100,15 @@ impl KnownCluster {
         };
         let nodes: Vec<_> = nodes.iter().map(|own| own.node.clone()).collect();
         let is_back = |node| survey.facts.observed.state(node).is_some_and(went_back);
+        let has_deferred = |node: &&NodeName| {
+            let state = survey.facts.observed.state(node);
+            state.is_some_and(|state| state.deferred_components().next().is_some())
+        };
+        let deferred = nodes.iter().filter(has_deferred).cloned().collect();
         if nodes.iter().all(is_back)
             && let Some(report) = &mut self.latest
         {
-            report.outcome = Outcome::TakenBack { nodes };
+            report.outcome = Outcome::TakenBack { nodes, deferred };
         }
     }
 
