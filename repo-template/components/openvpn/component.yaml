@@ -140,6 +140,11 @@ gates:
     when: *is_peer
     label: "the tunnel to {{ other.name }} carries packets"
     command: &status windlass-openvpn status {{ "home" if "interconnect" in other.roles else other.name }}
+  # The gate above does not count if the tunnel was down before the roll. This one passed then, so it does.
+  - each: other in members
+    when: "('interconnect' in node.roles) != ('interconnect' in other.roles) and not vars.handover"
+    label: "the tunnel to {{ other.name }} accepts no previous keys"
+    command: windlass-openvpn renewed {{ "home" if "interconnect" in other.roles else other.name }}
   - each: [gateway in members, other in nodes]
     when: >-
       'vpn-server' in node.roles and 'interconnect' in gateway.roles and other.name != gateway.name

@@ -113,9 +113,10 @@ fn takes_out_vps2(home: &Home) -> Result<()> {
 }
 
 /// Rolled out from the desk. From then on the only way to homelab is the tunnel of vps1.
-fn behind_one_tunnel() -> Result<Home> {
+fn behind_one_tunnel(from_the_desk: fn(&Home) -> Result<()>) -> Result<Home> {
     let home = with_wiki(&["homelab", "vps1"])?;
     home.rolled_out("Connect the home lab")?;
+    from_the_desk(&home)?;
     home.cluster
         .replace("nodes/homelab.yaml", "ssh: {", "ssh: { jump: vps1,")?;
     home.cluster.commit("Go through vps1")?;
@@ -126,7 +127,7 @@ fn behind_one_tunnel() -> Result<Home> {
 #[test]
 #[ignore = "lab: needs root"]
 fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
-    let home = behind_one_tunnel()?;
+    let home = behind_one_tunnel(no_roll_succeeds_and_leaves_the_previous_key_valid)?;
     the_former_key_of_tls_crypt_is_handed_over(&home)?;
     let homelab = home.lab.node("homelab");
     let active = "/var/lib/windlass-openvpn/vps1/active";
@@ -157,6 +158,19 @@ fn keys_rotate_through_the_only_tunnel_in_either_order() -> Result<()> {
     said.ended(0).names(&["Rolled out"]);
     is_settled(&home)?;
     serves_wiki(&home)
+}
+
+/// The tunnel is down before the roll, so its own gate does not count.
+fn no_roll_succeeds_and_leaves_the_previous_key_valid(home: &Home) -> Result<()> {
+    let rule = "FORWARD -p udp ! --dport 53 -j DROP";
+    home.on_router(&format!("iptables -I {rule}"))?;
+    renew(home, &["openvpn_crypt"])?;
+    let said = home.says(&["roll", "--yes"])?;
+    said.names(&["Rolled back", "the previous keys are still valid"]);
+    home.on_router(&format!("iptables -D {rule}"))?;
+    home.cluster.git(&["revert", "--no-edit", "HEAD"])?;
+    is_settled(home)?;
+    serves_wiki(home)
 }
 
 /// 0.6.0 derived that key from the secret alone.
@@ -197,7 +211,7 @@ fn dials_until(home: &Home, configuration: &str, refusal: &str) -> Result<()> {
 #[test]
 #[ignore = "lab: needs root"]
 fn the_only_tunnel_survives_bad_changes_and_keys_renewed_in_an_outage() -> Result<()> {
-    let home = behind_one_tunnel()?;
+    let home = behind_one_tunnel(|_| Ok(()))?;
     changes_that_break_the_tunnel_are_refused_or_rolled_back(&home)?;
     home_gets_keys_that_were_renewed_while_it_was_offline(&home)
 }
