@@ -1,4 +1,4 @@
-"""`windlass run galera convert` and the time zone tables, with two real members on loopback."""
+"""Enforced InnoDB, `windlass run galera convert` and the time zone tables, with two real members on loopback."""
 
 import re
 import subprocess
@@ -11,7 +11,7 @@ from unittest.mock import patch
 
 from import_paths import COMPONENTS
 from mariadb_fixture import Member, free_port, wait_until
-from windlass_galera import convert, defaults, rows, swap, zones
+from windlass_galera import convert, defaults, engines, rows, swap, zones
 from windlass_galera.convert_plan import Request
 from windlass_galera.server import UNREPLICATED, Server
 from windlass_galera.sql import Table
@@ -45,6 +45,85 @@ VALUES = {
     "INET6": "'::1'",
     "INT INVISIBLE": "5",
 }
+
+
+class EnforcedInnodb(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        stack = cls.enterClassContext(ExitStack())
+        cls.folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        member, cls.servers = None, []
+        for name in ("vps1", "vps2"):
+            port = free_port()
+            options = ["--skip-networking=0", "--bind-address=127.0.0.1", f"--port={port}", "--skip-name-resolve"]
+            options += [f"--wsrep-node-name={name}", f"--wsrep-node-incoming-address=127.0.0.1:{port}"]
+            member = Member(stack, cls.folder / name, member, *options, *(f"--{option}" for option in engines.OPTIONS))
+            cls.servers.append(Server(("--no-defaults", f"--socket={member.folder}/socket", "--user=root")))
+        cls.first, cls.second = cls.servers
+        cls.first.run("CREATE USER shop@localhost", "GRANT ALL ON shop.* TO shop@localhost")
+        cls.application = Server((*cls.first.options, "--user=shop", "--database=shop"), session="sql_mode = DEFAULT")
+
+    def setUp(self):
+        self.first.run("DROP DATABASE IF EXISTS shop", "CREATE DATABASE shop")
+
+    def tearDown(self):
+        for server in self.servers:
+            self.assertEqual(server.tables("table_schema = 'shop' AND engine != 'InnoDB'"), [])
+        self.assertEqual(self.first.tables(), self.second.tables())
+        self.assertEqual(self.second.run("SHOW STATUS LIKE 'wsrep_cluster_size'")[0][1], "2")
+
+    def test_no_session_gets_another_engine(self):
+        self.application.run("CREATE TABLE t (n INT KEY)")
+        statements = ["CREATE TABLE u (n INT NOT NULL) ENGINE = {}", "CREATE TABLE u ENGINE = {} SELECT 1 n"]
+        statements += ["ALTER TABLE t ENGINE = {}", "CREATE TABLE u (n INT) ENGINE = {} PARTITION BY HASH (n)"]
+        for mode in ("DEFAULT", "''", "TRADITIONAL"):
+            for statement in (text.format(engine) for text in statements for engine in ("MyISAM", "Aria", "MEMORY")):
+                with self.subTest(statement, mode=mode), self.assertRaisesRegex(Failure, "ENGINE"):
+                    self.application.run(f"SET sql_mode = {mode}", statement)
+        self.assertRaisesRegex(Failure, "denied", self.application.run, "SET enforce_storage_engine = NULL")
+
+    def test_a_default_engine_gives_way(self):
+        tables = ("CREATE TABLE t (n INT KEY)", "INSERT INTO t VALUES (1)", "CREATE TABLE u SELECT 2 n")
+        self.application.run("SET default_storage_engine = MyISAM", *tables)
+        self.assertEqual(self.second.run("SELECT * FROM shop.t, shop.u"), [["1", "2"]])
+
+    def test_zones_and_upgrades_keep_mariadbs_own_tables(self):
+        query = "SELECT table_name, engine FROM information_schema.tables WHERE table_schema IN ('mysql', 'sys') ORDER BY 1, 2"
+        before = self.first.run(query)
+        zones.load(Server(self.first.options, session=UNREPLICATED))
+        upgrade = subprocess.run(["mariadb-upgrade", *self.first.options, "--force"], capture_output=True, text=True, check=True)
+        self.assertNotRegex(upgrade.stdout + upgrade.stderr, "(?im)^error")
+        self.assertEqual([server.run(query) for server in self.servers], [before, before])
+        self.assertEqual(self.first.run("SELECT HOUR(CONVERT_TZ('2026-01-01', 'UTC', 'Asia/Tokyo'))"), [["9"]])
+
+    def test_tables_from_before_are_converted(self):
+        for number, engine in enumerate(("MyISAM ROW_FORMAT=FIXED", "Aria ROW_FORMAT=PAGE TRANSACTIONAL=1", "MEMORY")):
+            for server in self.servers:
+                Server(server.options, session=UNREPLICATED).run(f"CREATE TABLE shop.t{number} (n INT KEY) ENGINE = {engine}")
+            self.first.run(f"INSERT INTO shop.t{number} VALUES (1)")
+        convert.convert(self.first, 2, Request())
+        self.assertEqual(self.second.run("SELECT * FROM shop.t0, shop.t1, shop.t2"), [["1"] * 3])
+
+    def test_members_follow_the_one_that_began(self):
+        def start(name, step, has_data=False, was_member=False):
+            """Whether it enforces InnoDB at its start, and whether it must start again."""
+            with patch.multiple(engines, STATE=self.folder / f"{name}.state", OUTDATED=self.folder / f"{name}.outdated"):
+                engines.OUTDATED.unlink(missing_ok=True)
+                engines.before_stop(step, has_data, was_member)
+                is_enforcing = bool(engines.options([]))
+                engines.follow(self.first, self.first)
+                return is_enforcing, engines.OUTDATED.exists()
+
+        self.assertEqual(start("adopted", "bootstrap", has_data=True), (False, False))
+        self.assertEqual(start("updated", "", has_data=True, was_member=True), (False, False))
+        self.assertEqual(start("resynchronised", "join", has_data=True, was_member=True), (False, False))
+        self.assertEqual(start("added", "join"), (True, True))
+        self.assertEqual(start("added", "start", has_data=True, was_member=True), (False, False))
+
+        self.assertEqual(start("first", "bootstrap"), (True, False))
+        self.assertEqual(start("second", "join"), (True, False))
+        self.assertEqual(start("first", "bootstrap", has_data=True, was_member=True), (True, False))
+        self.assertEqual(start("adopted", "join", has_data=True, was_member=True), (False, True))
 
 
 class Conversions(unittest.TestCase):

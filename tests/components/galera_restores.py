@@ -31,6 +31,7 @@ from windlass_backups.servers import mysql
 from windlass_backups.servers.engine import Access
 from windlass_backups.store import sandbox
 from windlass_backups.system import save_json
+from windlass_galera import engines
 from windlass_lib.errors import Failure
 from windlass_lib.process import run
 from windlass_lib.sql.mariadb import identifier
@@ -54,6 +55,35 @@ def contents(member: Member, database: str, *further: str) -> list[bytes]:
     options = ("--skip-comments", "--skip-extended-insert", "--routines", *further, "--", database)
     lines = b"".join(member.server.dump_data(*options)).splitlines()
     return sorted(line if len(line) < 900 else b"%d" % hash(line) for line in lines if b"AUTO_INCREMENT=" not in line)
+
+
+class EnforcedInnodb(unittest.TestCase):
+    def test_a_new_cluster_takes_the_backup_of_one_with_other_engines(self) -> None:
+        stack = self.enterContext(ExitStack())
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        kinds = ["MyISAM ROW_FORMAT=FIXED KEY_BLOCK_SIZE=1024", "Aria TRANSACTIONAL=1", "MEMORY", "CSV", "InnoDB"]
+        kinds.append("MyISAM PARTITION BY RANGE (n) (PARTITION a VALUES LESS THAN (2), PARTITION b VALUES LESS THAN MAXVALUE)")
+        with ExitStack() as lost:
+            old = Member(lost, folder / "old")
+            old.sql("CREATE DATABASE shop")
+            for number, kind in enumerate(kinds):
+                columns = "(n INT NOT NULL, note CHAR(20) NOT NULL) COMMENT ' ENGINE=Aria'"
+                rows = f"INSERT INTO shop.t{number} VALUES (1, ') ENGINE=MyISAM'), (2, '')"
+                old.sql(f"CREATE TABLE shop.t{number} {columns} ENGINE = {kind}", rows)
+            backups = Backups(lost, folder, old.server)
+            galera_backup.dump()
+            backups.prepare("shop")
+        options = [f"--{option}" for option in engines.OPTIONS]
+        first = Member(stack, folder / "vps1", None, *options)
+        second = Member(stack, folder / "vps2", first, *options)
+        backups = Backups(stack, folder, first.server)
+        backups.apply("shop")
+        source = "information_schema.tables WHERE table_schema = 'shop'"
+        self.assertEqual(second.server.select("engine, table_comment", source), [["InnoDB", " ENGINE=Aria"]] * len(kinds))
+        for number in range(len(kinds)):
+            self.assertEqual(second.sql(f"SELECT MAX(note), SUM(n) FROM shop.t{number}"), ") ENGINE=MyISAM\t3")
+        galera_backup.dump()
+        self.assertIn(f"match for {len(kinds)} tables", backups.scratch())
 
 
 class Restores(unittest.TestCase):

@@ -35,6 +35,7 @@ var_types:
             hint: remove the options for addresses, ports, the directory and the quorum. The component keeps replication on the private address, and decides which node bootstraps
       '(?i)^(loose.)?binlog.f': { choice: [ROW], hint: Galera replicates rows only }
       '(?i)^(loose.)?default.sto': { choice: [InnoDB], hint: Galera replicates no other tables }
+      '(?i)^(loose.)?enforce.sto': { type: text, empty: true, example: InnoDB }
       '(?i)^(loose.)?innodb.autoinc': { choice: [2], hint: Galera needs it to apply writes in parallel }
       '(?i)^(loose.)?innodb.flush.log.at.tr': { choice: [1, 3], hint: recovery from a power cut relies on every commit being on the disk }
       '(?i)^(loose.)?log.bin.trust': { either: [boolean, { type: integer, min: 0, max: 1 }], example: true }
@@ -260,6 +261,9 @@ watch:
   - value: MariaDB's name lookups
     alert: false
     command: if cat /var/lib/windlass-galera/warnings/lookups 2>/dev/null; then exit 1; else exit 75; fi
+  - value: allowed storage engines
+    alert: false
+    command: if cat /var/lib/windlass-galera/warnings/engines 2>/dev/null; then exit 1; else exit 75; fi
 
 tasks:
   convert:

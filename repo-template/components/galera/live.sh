@@ -39,3 +39,4 @@ sql=$(statements)
 # First, so that going back finds a setting that was new.
 sed -n 's/ *=.*//p' "$file" >"$before"
 printf '%s\n' "$sql" | mariadb
+/usr/local/sbin/windlass-galera warn || true

@@ -18,7 +18,7 @@ data_without_backups() {
     cat >>cluster.yaml <<YAML
 internal: mesh
 components:
-  galera: { vars: { memory: 32M, settings: { innodb_log_file_size: 16M, wsrep_provider_options: gcache.size=16M } } }
+  galera: { vars: { memory: 32M, settings: { enforce_storage_engine: '', innodb_log_file_size: 16M, wsrep_provider_options: gcache.size=16M } } }
 YAML
     roles vps1 'edge, galera'
     roles vps2 'galera, postgresql'

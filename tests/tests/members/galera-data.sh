@@ -14,6 +14,12 @@ sql() { on "$1" 'mariadb -NB' <<<"SET wsrep_sync_wait = 15; $2" | paste -s | tr 
 gives() { [ "$(sql "$1" "$2")" = "$3" ]; }
 has() { gives "$@" || fail "$1: $2: $(sql "$1" "$2") instead of $3"; }
 all_have() { for node in vps1 vps2 vps3; do has $node "$@"; done; }
+# A table from before the cluster enforced InnoDB.
+create_myisam() {
+    for node in vps1 vps2 vps3; do
+        sql $node "SET wsrep_on = 0, enforce_storage_engine = NULL; CREATE TABLE $1 ENGINE = MyISAM"
+    done
+}
 
 # shellcheck source=tests/lab/wait.sh
 . "$(dirname "$0")/../../lab/wait.sh"
@@ -51,6 +57,7 @@ a_new_cluster_has_the_defaults() {
     roll 'Add a database'
     all_have "$SETTINGS; $BERLIN" '+00:00 1 1 259200 14:00:00'
     has vps3 'SELECT @@sync_binlog' 7
+    all_have 'SELECT @@enforce_storage_engine' InnoDB
     on vps2 'cd /usr/share/zoneinfo && cp Asia/Tokyo Europe/Atlantis && sed -i "1s/20/30/" tzdata.zi'
     eventually gives vps2 "${BERLIN/Berlin/Atlantis}" 21:00:00
     windlass 0 status
@@ -58,8 +65,9 @@ a_new_cluster_has_the_defaults() {
 }
 
 myisam_is_converted() {
-    sql vps2 'CREATE DATABASE shop; USE shop; CREATE TABLE visits (id INT PRIMARY KEY) ENGINE = MyISAM;
-        INSERT INTO visits SELECT * FROM seq_1_to_201; CREATE TABLE log (line INT); INSERT INTO log VALUES (1), (1)'
+    sql vps2 'CREATE DATABASE shop'
+    create_myisam 'shop.visits (id INT PRIMARY KEY)'
+    sql vps2 'USE shop; INSERT INTO visits SELECT * FROM seq_1_to_201; CREATE TABLE log (line INT); INSERT INTO log VALUES (1), (1)'
     # A backup from during a conversion has such a trigger.
     sql vps2 "CREATE TRIGGER shop.windlass_convert_0 BEFORE INSERT ON shop.log FOR EACH ROW SIGNAL SQLSTATE '45000'"
     windlass 1 status
@@ -69,18 +77,19 @@ myisam_is_converted() {
     windlass 0 run galera convert shop.log key=row_id merge=true --yes
     all_have 'SELECT COUNT(*) FROM shop.visits; SELECT * FROM shop.log' '201 1 1'
     windlass 0 status
-    hides 'primary key'
+    hides 'primary key|storage engines'
 }
 
 a_member_that_is_voted_out_keeps_its_rows() {
-    sql vps1 'USE shop; CREATE TABLE hits (id INT PRIMARY KEY, n INT) ENGINE = MyISAM;
+    create_myisam 'shop.hits (id INT PRIMARY KEY, n INT)'
+    sql vps1 'USE shop;
         INSERT INTO hits SELECT seq, 0 FROM seq_1_to_201; ALTER TABLE hits ENGINE = InnoDB; UPDATE hits SET n = 1 WHERE id = 1'
     eventually gives vps2 "SHOW STATUS LIKE 'wsrep_cluster_size'" 'wsrep_cluster_size 2'
     windlass 1 status
     names 'voted it out.*windlass resync galera vps1' 'whose rows differed[^:]*: shop.hits on'
     windlass 0 resync galera vps1 --confirm vps1
     names 'vps1: A copy is kept in /var/lib/mysql.kept'
-    all_have 'SELECT COUNT(*) FROM shop.hits' 0
+    all_have 'SELECT COUNT(*) FROM shop.hits; SELECT @@enforce_storage_engine' '0 InnoDB'
     salvage vps1 shop.hits
     sql vps1 "INSERT IGNORE INTO shop.hits SELECT * FROM $salvaged"
     all_have 'SELECT COUNT(*), SUM(n) FROM shop.hits' '201 1'
@@ -151,7 +160,7 @@ an_update_changes_no_behaviour() {
     has vps1 "$SETTINGS; $BERLIN" 'SYSTEM 0 1 259200 14:00:00'
     on vps1 'mariadb -h 127.0.0.1 -u shop -ptea -e "DO 1"'
     windlass 0 status
-    names 'default_time_zone: "Europe/Berlin"' 'shop@localhost .* skip-name-resolve: true'
+    names 'default_time_zone: "Europe/Berlin"' 'shop@localhost .* skip-name-resolve: true' 'enforce_storage_engine: InnoDB'
 }
 
 a_new_member_follows_and_keeps_its_own_tables() {
@@ -161,6 +170,7 @@ a_new_member_follows_and_keeps_its_own_tables() {
     names 'belongs to another cluster'
     resync vps2
     eventually gives vps2 "$SETTINGS" 'Europe/Berlin 0 1 259200'
+    for node in vps1 vps2; do has $node 'SELECT @@enforce_storage_engine' NULL; done
     on vps2 'mariadb -h 127.0.0.1 -u shop -ptea -e "DO 1"'
     salvage vps2 blog
     has vps1 "SELECT * FROM $salvaged" 7
@@ -168,13 +178,13 @@ a_new_member_follows_and_keeps_its_own_tables() {
 
 the_advised_lines_end_the_warnings() {
     sql vps1 "RENAME USER shop@localhost TO shop@'127.0.0.1'"
-    add_settings 'default_time_zone: "Europe/Berlin", skip-name-resolve: true'
+    add_settings 'default_time_zone: "Europe/Berlin", skip-name-resolve: true, enforce_storage_engine: InnoDB'
     sed -i 's/roles: \[/&galera, /' nodes/vps3.yaml
     roll 'Follow the advice'
-    all_have "$SETTINGS" 'Europe/Berlin 1 1 259200'
+    all_have "$SETTINGS, @@enforce_storage_engine" 'Europe/Berlin 1 1 259200 InnoDB'
     on vps3 'mariadb -h 127.0.0.1 -u shop -ptea -e "DO 1"'
     windlass 0 status
-    hides 'time zone|lookups'
+    hides 'time zone|lookups|storage engines'
 }
 
 # As in a rebuild, the zone is needed before its tables are filled.

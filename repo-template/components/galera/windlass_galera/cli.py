@@ -11,7 +11,7 @@ from pathlib import Path
 from windlass_lib import locks
 from windlass_lib.errors import Failure
 
-from . import convert, defaults, defaults_plan, kept, zones
+from . import convert, defaults, defaults_plan, engines, kept, zones
 from .convert_plan import Request
 from .server import UNREPLICATED, Server, configured_options, private_server
 
@@ -36,7 +36,13 @@ def _alone(job: str) -> AbstractContextManager[object]:
     return locks.on_file(f"/run/windlass-galera-{job}.lock", busy=f"`{job}` is already running on this node")
 
 
+def _before_stop(has_data: bool, step: str) -> None:
+    engines.before_stop(step, has_data, was_member=defaults.STATE.exists())
+    defaults.before_stop(MEMBER, has_data, is_joining=step == "join")
+
+
 def _before_start(data: Path) -> None:
+    engines.OUTDATED.unlink(missing_ok=True)
     defaults.before_start(MEMBER, kept.has_data(data))
     kept.before_start(data)
     # MariaDB does not start with a named zone that its tables lack.
@@ -54,21 +60,24 @@ def _after_start() -> None:
             zones.load(MEMBER)
     finally:
         defaults.follow(MEMBER, _members())
+        engines.follow(MEMBER, CLUSTER)
         defaults.warn(MEMBER)
 
 
 def _run(arguments: list[str]) -> int:
     match arguments:
         case ["before-stop", data, step]:
-            defaults.before_stop(MEMBER, kept.has_data(Path(data)), is_joining=step == "join")
+            _before_stop(kept.has_data(Path(data)), step)
         case ["before-start"]:
             _before_start(_data())
         case ["after-start"]:
             _after_start()
         case ["needs-restart"]:
-            return 0 if defaults.needs_restart(MEMBER) else 1
+            return 0 if engines.OUTDATED.exists() or defaults.needs_restart(MEMBER) else 1
         case ["record"]:
             defaults.record(CLUSTER)
+        case ["warn"]:
+            defaults.warn(MEMBER)
         case ["zones"]:
             with _alone("zones"):
                 zones.load(MEMBER)

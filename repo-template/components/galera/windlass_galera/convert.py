@@ -78,7 +78,9 @@ def _create_empty(local: Server, old: Table, new: Table, key: str) -> None:
         changes.clear()
     if key:
         changes.append(f"ADD {rows_plan.hidden_key(key)}")
-    local.run(f"CREATE TABLE {new.sql} LIKE {old.sql}", f"ALTER TABLE {new.sql} {', '.join(changes)}")
+    # Where InnoDB is enforced, the copy has that engine at once, but still the former engine's options.
+    create = f"SET STATEMENT innodb_strict_mode = 0 FOR CREATE TABLE {new.sql} LIKE {old.sql}"
+    local.run(create, f"ALTER TABLE {new.sql} {', '.join(changes)}")
 
 
 def _replace(local: Server, servers: dict[str, Server], table: Table, kept: Table, request: Request) -> str:

@@ -13,8 +13,9 @@ from pathlib import Path
 
 from windlass_lib.sql.mariadb import text
 
-from . import defaults_plan as plan
+from . import defaults_plan as plan, engines
 from .defaults_plan import LOOKUPS, UTC, ZONE, Account, Behaviour
+from .files import write
 from .server import Server, configured_options
 from .sql import Table
 
@@ -38,27 +39,17 @@ class State:
     behaviour: Behaviour = Behaviour()
 
 
-def _write(file: Path, content: str) -> None:
-    """Leaves an unchanged file alone, so that a full disk does not matter."""
-    if not file.exists() or file.read_text() != content:
-        file.parent.mkdir(parents=True, exist_ok=True)
-        with file.with_suffix(".new").open("w") as new:
-            print(content, end="", file=new, flush=True)
-            os.fsync(new.fileno())
-        os.replace(new.name, file)
-
-
 def _read() -> State:
     stored = json.loads(STATE.read_text())
     return State(Stage(stored["stage"]), Behaviour(**stored["behaviour"]))
 
 
 def _save(state: State) -> None:
-    _write(STATE, json.dumps(asdict(state)))
+    write(STATE, json.dumps(asdict(state)))
     ours = configured_options(DEFAULTS)
     earlier, later = plan.around(configured_options(), ours)
-    lines = plan.exceptions(state.behaviour, _machine_zone(), earlier, ours, later)
-    _write(EXCEPTIONS, "\n".join([f"# Written by Windlass for {DEFAULTS.name}.", "[mariadbd]", *lines, ""]))
+    lines = plan.exceptions(state.behaviour, _machine_zone(), earlier, ours, later) + engines.options(earlier)
+    write(EXCEPTIONS, "\n".join([f"# Written by Windlass for {DEFAULTS.name}.", "[mariadbd]", *lines, ""]))
 
 
 def _machine_zone() -> str:
@@ -154,11 +145,14 @@ def warn(server: Server) -> None:
     add = "add to `components` in cluster.yaml: galera: {{ vars: {{ settings+: {{ {} }} }} }}\n".format
     if behaviour.zone != UTC:
         line = add(f'{ZONE}: "{UTC if behaviour.zone == "SYSTEM" else behaviour.zone}"')
-        _write(
+        write(
             WARNINGS / "zone", f"{behaviour.zone}: NOW() can shift in a failover or rebuild. To give all members one zone, {line}"
         )
+    if engines.ENFORCE not in map(plan.setting, configured_options()):
+        first = "any: the rows of a MyISAM table would stay on one member. To allow only InnoDB, convert such tables, and"
+        write(WARNINGS / "engines", f"{first} {add(f'{engines.ENFORCE}: InnoDB')}")
     if behaviour.resolves_names:
         names = [f"{account.user}@{account.host}" for account in _named_accounts(server)]
         more = f" and {len(names) - 1} more" if names[1:] else ""
         first = f"Replace the host name of {names[0]}{more} with an address, then" if names else "No account needs them, so"
-        _write(WARNINGS / "lookups", f"on: logins fail while the DNS resolver is down. {first} {add('skip-name-resolve: true')}")
+        write(WARNINGS / "lookups", f"on: logins fail while the DNS resolver is down. {first} {add('skip-name-resolve: true')}")

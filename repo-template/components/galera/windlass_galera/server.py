@@ -27,8 +27,8 @@ SESSION = (
     "max_statement_time = 0, net_write_timeout = 86400, wait_timeout = 86400"
 )
 ESCAPES = {b"n": b"\n", b"t": b"\t", b"0": b"\0"}
-# Works before the member is synced, and changes nothing on the others.
-UNREPLICATED = "wsrep_on = OFF, sql_log_bin = OFF"
+# Works before the member is synced, and changes nothing on the others. MariaDB's own tables are Aria.
+UNREPLICATED = "wsrep_on = OFF, sql_log_bin = OFF, enforce_storage_engine = NULL"
 
 
 @dataclass(frozen=True)

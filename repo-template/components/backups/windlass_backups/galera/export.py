@@ -30,7 +30,7 @@ def _notes(replay: Replay, target: Target) -> list[str]:
     server, database = replay.server, target.database
     kinds = {
         "Written during the dump without a lock, so rows may be wrong or doubled": sorted(replay.damage.imprecise),
-        "Not InnoDB, so Galera leaves their rows on one member; choose it with `--from` and `--node`": server.find(
+        "Not InnoDB, so one member had their rows; choose it with `--from`, and `--node` unless they become InnoDB": server.find(
             "tables", WITHOUT_SNAPSHOT, database
         ),
         "FLOAT columns keep six digits": server.find("columns", "data_type = 'float' AND numeric_scale IS NULL", database),

@@ -1,5 +1,6 @@
 """Decides what a restore does to Galera, and in which order. `galera_swap` queries the server and runs the steps."""
 
+import re
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
@@ -19,6 +20,8 @@ WORK_PREFIXES = ("windlass_restore_", "windlass_replaced_")
 NOT_STRICT = "SET STATEMENT innodb_strict_mode = 0 FOR "
 # How versioned tables mark their current rows: MariaDB 10, and MariaDB 11.8.
 OLD_ROW_END, NEW_ROW_END = b"'2038-01-19 03:14:07.999999'", b"'2106-02-07 06:28:15.999999'"
+OTHER_ENGINE = re.compile(rb"(?<= ENGINE)( ?= ?)(MyISAM|Aria|MEMORY|ARCHIVE|CSV)\b")
+OTHER_OPTIONS = re.compile(rb" (ROW_FORMAT=(FIXED|PAGE)|KEY_BLOCK_SIZE=\d+|PAGE_CHECKSUM=\d|TRANSACTIONAL=\d)")
 ZONE_TABLES = ("time_zone", "time_zone_leap_second", "time_zone_name", "time_zone_transition", "time_zone_transition_type")
 
 
@@ -187,6 +190,21 @@ def adapted(dump: Iterable[bytes], has_new_row_end: bool) -> Iterator[bytes]:
         yield line.replace(foreign, native) if is_history else line
 
 
+def as_innodb(dump: Iterable[bytes]) -> Iterator[bytes]:
+    """For a cluster that refuses other engines. A table's options follow its columns, and its partitions follow them."""
+    is_converting = False
+    for line in dump:
+        if line.startswith(b") ENGINE="):
+            options, mark, comment = line.partition(b" COMMENT=")
+            is_converting = bool(OTHER_ENGINE.search(options))
+            if is_converting:
+                line = OTHER_OPTIONS.sub(b"", OTHER_ENGINE.sub(rb"\1InnoDB", options)) + mark + comment
+        elif is_converting:
+            line = OTHER_ENGINE.sub(rb"\1InnoDB", line)
+        is_converting = is_converting and not line.endswith(b";\n")
+        yield line
+
+
 def after_failed_staging(names: Databases, placeholders: list[Table]) -> list[str]:
     sequences = (f"DROP SEQUENCE {identifier(*sequence)}" for sequence in placeholders)
     return [NO_KEY_CHECKS, f"DROP DATABASE IF EXISTS {identifier(names.staging)}", *sequences]
@@ -253,12 +271,12 @@ def keep_index_name(key: ForeignKey, lost: set[str]) -> list[Step]:
     return [Sql([f"{rename} TO {identifier(name)}"]) for name in lost]
 
 
-def load_zones() -> list[Step]:
+def load_zones(only_innodb: bool) -> list[Step]:
     """As mariadb-tzinfo-to-sql does it, because Galera replicates only InnoDB."""
     before, after = (
         Sql([f"ALTER TABLE mysql.{name} ENGINE = {engine}" for name in ZONE_TABLES]) for engine in ("InnoDB", "Aria")
     )
-    return [before, Load("zones", "mysql"), after]
+    return [before, Load("zones", "mysql"), *([] if only_innodb else [after])]
 
 
 def enable_event(database: str, name: str, definer: str) -> Step:

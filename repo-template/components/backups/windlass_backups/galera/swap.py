@@ -40,6 +40,10 @@ def foreign_keys(server: Server) -> list[ForeignKey]:
     return [ForeignKey(*row) for row in rows]
 
 
+def allows_only_innodb(server: Server) -> bool:
+    return server.sql("SELECT @@enforce_storage_engine") == "InnoDB"
+
+
 class Restore:
     def __init__(self, server: Server, target: Target, files: Path, names: Databases) -> None:
         self.server, self.target, self.files, self.names = server, target, files, names
@@ -51,7 +55,9 @@ class Restore:
         self.server.sql(*plan.stage(self.names, self.export))
         has_new_row_end = self.server.sql("SELECT FROM_UNIXTIME(1 << 31) IS NOT NULL") == "1"
         with gzip.open(dump) as script, gzip.open(dump) as lines:
-            errors = self.server.errors_of(plan.adapted(rewrite(script), has_new_row_end), f"--database={staging}")
+            adapted = plan.adapted(rewrite(script), has_new_row_end)
+            fitted = plan.as_innodb(adapted) if allows_only_innodb(self.server) else adapted
+            errors = self.server.errors_of(fitted, f"--database={staging}")
             for table, error in in_dump(lines, errors, self.names.live):
                 raise Failure(f"{table} cannot be loaded: {error}")
         expected = self.export.checksums | self.export.other_checksums
@@ -151,7 +157,7 @@ class Restore:
         live, running = self.names.live, self._events("ENABLED")
         self._run([Load("triggers", live)])
         if self.export.has_zones and not self.server.select("1", "mysql.time_zone_name LIMIT 1"):
-            self._run(plan.load_zones())
+            self._run(plan.load_zones(allows_only_innodb(self.server)))
         if self.export.needs_trust and self.server.sql("SELECT @@log_bin_trust_function_creators") == "0":
             # The load would drop the live functions, and fail to create them.
             self._outcome.problems.append(
