@@ -186,6 +186,10 @@ watch:
     impact: The slot keeps log until the disk runs short, and then its subscriber must start anew.
     advice: windlass run postgresql status
     command: /usr/local/sbin/windlass-postgresql watch-slots
+  - label: indexes match the sort order
+    impact: The library that sorts text has another version, and an index cannot be rebuilt. Queries may miss rows. The primary tries again every five minutes.
+    advice: windlass help node-upgrades
+    command: '! cat /run/windlass-postgresql.reindex 2>/dev/null'
   - label: automatic failover is on
     when: members | length > 1
     impact: Patroni is paused, so no standby would replace the primary. `windlass-patronictl resume` on a member ends the pause.

@@ -29,14 +29,18 @@ local_sql() { # DATABASE STATEMENT
 # The databases that sort by rules of these libraries: `c` for glibc, `i` for ICU. Orders such as C.UTF-8, which never
 # change, have no version.
 databases_sorted_by() { # PROVIDERS
-    local databases database
+    local databases database harmless='^$'
+    # Debian 12 and 13 have the same rules for this locale, and the primary rebuilds its indexes without stopping anything.
+    [ ! -e /usr/local/lib/windlass/windlass_postgresql/collations.py ] || harmless='^en_US[.]utf-?8$'
     databases=$(local_sql postgres 'SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1') || return
     while IFS= read -r database; do
         local_sql "$database" "
             SELECT datname FROM pg_database WHERE datname = current_database() AND (
-                datcollversion IS NOT NULL AND datlocprovider::text ~ '[$1]' OR EXISTS (
+                datcollversion IS NOT NULL AND datlocprovider::text ~ '[$1]'
+                AND (datlocprovider = 'i' OR datcollate !~* '$harmless') OR EXISTS (
                     SELECT FROM pg_depend JOIN pg_collation c ON refclassid = c.tableoid AND refobjid = c.oid
-                    WHERE collversion IS NOT NULL AND collprovider::text ~ '[$1]'))" || return
+                    WHERE collversion IS NOT NULL AND collprovider::text ~ '[$1]'
+                    AND (collprovider = 'i' OR collcollate !~* '$harmless')))" || return
     done <<<"$databases"
 }
 
@@ -53,7 +57,7 @@ sort_orders_stay() { # APT'S PLAN
     fi
     [ -n "$affected" ] || return 0
     echo "nothing was changed, because the sort order may change in these databases: ${affected//$'\n'/, }." \
-        "Stop their applications, upgrade all members with will_reindex=yes, then reindex: see \`windlass help node-upgrades\`"
+        "Stop their applications, and upgrade all members with \`windlass run upgrades release trixie will_reindex=yes\`: see \`windlass help node-upgrades\`"
     return 1
 }
 

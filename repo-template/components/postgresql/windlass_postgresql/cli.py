@@ -16,7 +16,7 @@ import signal
 import sys
 from collections.abc import Callable
 
-from . import data, guard, kept, membership, node, servers, settings, slots, status, switchover, upgrade
+from . import collations, data, guard, kept, membership, node, servers, settings, slots, status, switchover, upgrade
 from .node import Failure, NotYet
 
 
@@ -57,6 +57,7 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "version-plan": upgrade.print_plan,
     "version-step": upgrade.run_step,
     # For the units and Patroni.
+    "provide-locale": collations.provide_default,
     "before-start": settings.before_start,
     "configure": settings.configure,
     "before-stop": switchover.before_stop,

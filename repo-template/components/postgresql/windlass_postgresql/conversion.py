@@ -5,24 +5,17 @@ import tempfile
 
 from windlass_lib.process import attempt
 
-from . import config_plan, data, node, scratch, servers
+from . import collations, config_plan, data, node, scratch, servers
 from .config_plan import DATA, UNFINISHED
 from .node import Failure
 from .upgrade_plan import NEW_MAJOR
 
 # Debian links the two versions with different releases of ICU, and an index in another sort order misses rows.
-ICU_REPAIRS = """
-WITH icu_database AS (SELECT datname FROM pg_database WHERE datname = current_database() AND datlocprovider = 'i'),
-    icu AS (SELECT oid FROM pg_collation WHERE collprovider = 'i' OR collprovider = 'd' AND EXISTS (TABLE icu_database))
-SELECT format('REINDEX INDEX %s', indexrelid::regclass) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
-WHERE relkind = 'i' AND indisvalid AND (
-    indcollation::oid[] && ARRAY(TABLE icu)
-    OR concat(indexprs, indpred) ~ 'collid [1-9]' AND (EXISTS (TABLE icu_database)
-        OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = indrelid AND attcollation IN (TABLE icu))
-        OR EXISTS (SELECT FROM pg_depend WHERE objid = indexrelid AND refobjid IN (TABLE icu))))
+ICU_DATABASE = "datname = current_database() AND datlocprovider = 'i'"
+ICU_REPAIRS = f"""{collations.rebuilds(ICU_DATABASE, "collprovider = 'i'")}
 UNION ALL SELECT format('ALTER COLLATION %s REFRESH VERSION', oid::regcollation) FROM pg_collation
     WHERE collprovider = 'i' AND collversion <> pg_collation_actual_version(oid)
-UNION ALL SELECT format('ALTER DATABASE %I REFRESH COLLATION VERSION', datname) FROM icu_database
+UNION ALL SELECT format('ALTER DATABASE %I REFRESH COLLATION VERSION', datname) FROM pg_database WHERE {ICU_DATABASE}
 """
 EXTENSION_UPDATES = """
 SELECT format('ALTER EXTENSION %I UPDATE', name) FROM pg_available_extensions WHERE installed_version <> default_version

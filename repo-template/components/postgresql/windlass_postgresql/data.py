@@ -6,7 +6,7 @@ from pathlib import Path
 
 from windlass_lib.process import attempt
 
-from . import api, history, kept, node, replacement, servers
+from . import api, collations, history, kept, node, replacement, servers
 from .config_plan import COPY, DATA, DISCARDED, HOME, MIB, UNFINISHED
 from .member_plan import OldData, disk_reserve, old_data_fate
 from .node import Failure
@@ -29,6 +29,8 @@ def has_files() -> bool:
 def create_empty(programs: Path) -> None:
     """Creates an empty cluster in UNFINISHED."""
     prepare()
+    # initdb makes a collation of each locale that it finds.
+    collations.provide_default()
     # C.UTF-8 sorts alike on every Debian release. Small segments make the backups' frequent log switches cheap.
     options = ["--encoding=UTF8", "--locale=C.UTF-8", "--data-checksums", "--wal-segsize=4"]
     node.run(programs / "initdb", *options, "--auth-local=peer", "--auth-host=reject", UNFINISHED, postgres=True)

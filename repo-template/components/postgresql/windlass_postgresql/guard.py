@@ -1,4 +1,4 @@
-"""Runs beside Patroni: opens the proxies' port on the primary, ends a hung Patroni, and looks after etcd and the disk."""
+"""Runs beside Patroni: opens the proxies' port on the primary, ends a hung Patroni, and tends etcd, disk and indexes."""
 
 import json
 import select
@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from . import api, history, node, servers, settings, slots, switchover
+from . import api, collations, history, node, servers, settings, slots, switchover
 from .config_plan import DATA, HANDING_OVER, MIB, PRIMARY_PORT, mebibytes, roster, slot_name, with_roster
 from .member_plan import disk_reserve, log_for_absent_standby
 from .node import Failure
@@ -32,10 +32,12 @@ class Guard:
         self.misses = 0
         self.next_probe = 0.0
         self.has_left_full_disk = False
+        self.reindexing = collations.Reindexing()
 
     def serve_port(self) -> None:
         if not self.is_primary:
             return
+        self.reindexing = collations.Reindexing()
         with socket.create_server((self.config.listen, PRIMARY_PORT)) as port:
             port.setblocking(False)
             print("this node is the primary", flush=True)
@@ -110,6 +112,17 @@ class Guard:
             print(f"dropping over {limit // MIB} MiB of log that was kept for {', '.join(released.split())}", flush=True)
             servers.query(servers.LOCAL, "CHECKPOINT", timeout=600)
 
+    def reindex(self) -> None:
+        """The libraries change only with a restart or with the primary, whatever the cause: an upgrade, or a newer machine."""
+        term = self.reindexing
+        problems = term.attempt() if self.is_primary and not term.is_complete else []
+        if not problems:
+            collations.PROBLEM.unlink(missing_ok=True)
+            return
+        print(*problems, sep="\n", flush=True)
+        node.write(collations.PROBLEM, problems[0] + "\n")
+        node.poll(300, lambda: not self.is_primary or self.reindexing is not term)
+
     def leave_full_disk(self) -> None:
         """Patroni keeps a primary whose writes fail. Only once for each shortage, because the other disks may be as full."""
         total, free = node.disk()
@@ -170,6 +183,7 @@ def main() -> None:
         (guard.tend_etcd, 5),
         (guard.release_log, 10),
         (guard.leave_full_disk, 2),
+        (guard.reindex, 1),
         (renew_lost_slots, 30),
         (slots.protect_disk, 5),
         (history.record, 10),

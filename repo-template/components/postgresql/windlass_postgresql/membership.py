@@ -5,7 +5,7 @@ import os
 import time
 from contextlib import suppress
 
-from . import api, data, history, node, replacement, servers, settings
+from . import api, collations, data, history, node, replacement, servers, settings
 from .config_plan import DATA, roster, with_roster, with_settings
 from .member_plan import RESERVATION, Role, founding_keys, newer_member
 from .node import Failure, NotYet
@@ -172,6 +172,7 @@ def copy_again() -> None:
 def start_units() -> None:
     # Fails if the data's version is not installed, before anything is stopped.
     node.programs()
+    collations.provide_default()
     if node.unit_property("UnitFileState") != "enabled":
         node.run("systemctl", "enable", "--quiet", node.UNIT)
     if node.is_running() and not settings.needs_restart():

@@ -6,7 +6,7 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
-from . import api, config_plan, node, replacement, servers, slots
+from . import api, collations, config_plan, node, replacement, servers, slots
 from .config_plan import CA, CERTIFICATE, KEY, RUNTIME
 from .member_plan import Server, next_restart
 from .node import Failure, NotYet
@@ -83,6 +83,8 @@ def load_units() -> None:
 
 def reload() -> None:
     load_units()
+    # The guard's start would do it, with the primary's port closed.
+    collations.provide_default()
     listen = node.config().listen
     was_primary = servers.is_primary(listen)
     # On a busy primary, a restart can take long enough for the proxies to close their connections.
