@@ -67,14 +67,14 @@ class Loads(unittest.TestCase):
         self.assertEqual((process.returncode, message in said, "Traceback" in said), (status, True, False), said)
         return said
 
-    def loads(self, dump: bytes, message: str, source: str = "", replace: str = "true") -> str:
-        return self.ends(self.start("load", "wiki", replace, source), dump, 0, message)
+    def loads(self, dump: bytes, message: str, source: str = "", replace: str = "true", sort: str = "") -> str:
+        return self.ends(self.start("load", "wiki", replace, source, sort), dump, 0, message)
 
-    def refuses(self, cases: list[tuple[bytes, str]], source: str = "", replace: str = "true") -> None:
+    def refuses(self, cases: list[tuple[bytes, str]], source: str = "", replace: str = "true", sort: str = "") -> None:
         before = self.state()
         for dump, message in cases:
             with self.subTest(message, end=dump[-60:]):
-                self.ends(self.start("load", "wiki", replace, source), dump, 1, message)
+                self.ends(self.start("load", "wiki", replace, source, sort), dump, 1, message)
                 self.assertEqual(self.state(), before)
 
     def cleans_replaced_data(self, databases: Databases, dump: bytes, empty_live_table: Callable[[], object]) -> None:
@@ -94,7 +94,7 @@ class Loads(unittest.TestCase):
     def survives_interruptions(self, dump: bytes) -> None:
         before = self.state()
         for is_killed in (False, True):
-            process = self.start("load", "wiki", "true", "")
+            process = self.start("load", "wiki", "true", "", "")
             process.stdin.write(dump[: len(dump) // 2])
             process.kill() if is_killed else process.terminate()
             process.wait(60)
@@ -110,7 +110,8 @@ class Server:
         options = ("--no-sync", "-Upostgres", "--locale=C.UTF-8", "--auth-local=trust", "--auth-host=scram-sha-256")
         run(programs / "initdb", *options, data, user="nobody")
         control = (programs / "pg_ctl", "-D", data, "-l", data / "log")
-        run(*control, "-o", f"-F -h 127.0.0.1 -p {port} -k {data}", "start", user="nobody")
+        locales = os.environ | {"LOCPATH": f"{data.parent}:/usr/lib/locale"}
+        run(*control, "-o", f"-F -h 127.0.0.1 -p {port} -k {data}", "start", user="nobody", env=locales)
         stack.callback(run, *control, "-m", "immediate", "stop", user="nobody")
 
     def sql(self, script: str, database: str = "postgres") -> str:
@@ -124,6 +125,7 @@ class PostgreSQL(Loads):
     def setUpClass(cls) -> None:
         super().setUpClass()
         programs = max(Path("/usr/lib/postgresql").glob("*/bin/initdb")).parent
+        run("localedef", "--no-archive", "-i", "en_US", "-f", "UTF-8", cls.folder / "en_US.utf8")
         cls.new = Server(cls.stack, cls.folder / "new", programs)
         cls.old = Server(cls.stack, cls.folder / "old", Path(os.environ.get("WINDLASS_SOURCE_BIN", programs)))
         cls.old.sql('CREATE DATABASE "old-wiki"')
@@ -132,10 +134,10 @@ class PostgreSQL(Loads):
         cls.new.sql("CREATE ROLE wiki LOGIN; CREATE DATABASE other")
         cls.put("bin/windlass-postgresql", f'#!/bin/sh\nshift; exec {" ".join(cls.new.enter)} "$@"')
         cls.put("bin/windlass-pg-databases", "#!/bin/sh")
-        cls.put("postgresql/defined/wiki.json", '{"name": "wiki"}')
 
-    def setUp(self) -> None:
-        self.new.sql("DROP DATABASE IF EXISTS wiki WITH (FORCE); CREATE DATABASE wiki OWNER wiki")
+    def setUp(self, options: str = "", locale: str = "") -> None:
+        self.put("postgresql/defined/wiki.json", json.dumps({"name": "wiki", "locale": locale}))
+        self.new.sql(f"DROP DATABASE IF EXISTS wiki WITH (FORCE); CREATE DATABASE wiki OWNER wiki TEMPLATE template0 {options}")
         self.new.sql("CREATE EXTENSION pg_buffercache", "wiki")
 
     def dump(self, *options: str) -> bytes:
@@ -144,8 +146,39 @@ class PostgreSQL(Loads):
     def state(self) -> str:
         return self.new.sql("SELECT oid, datname FROM pg_database ORDER BY 1; SELECT rolname FROM pg_roles ORDER BY 1")
 
-    def receive(self, is_trial: bool = False) -> subprocess.Popen:
-        return self.start("receive", WINDLASS_STEP=json.dumps({"database": "wiki", "is_trial": is_trial, "may_replace": False}))
+    def receive(self, is_trial: bool = False, sort: str = "") -> subprocess.Popen:
+        order = {"database": "wiki", "is_trial": is_trial, "may_replace": False, "sort": sort, "command": "move"}
+        return self.start("receive", WINDLASS_STEP=json.dumps(order))
+
+    def order(self) -> str:
+        return self.new.sql("SELECT string_agg(w, '|' ORDER BY w) FROM unnest('{ab,B,a c}'::text[]) w", "wiki")
+
+    def test_a_load_changes_no_order_unasked(self) -> None:
+        english, archive = "LOCALE 'en_US.utf8'", self.dump("-Fc")
+        for dump in (archive, self.dump("--create", "--clean"), run(*self.old.enter, "pg_dumpall")):
+            self.setUp(english)
+            self.refuses([(dump, "run `windlass run databases load wiki replace=true sort=source`")])
+            self.assertNotIn("sorts text", self.loads(dump, self.ROWS, sort="source"))
+            self.assertEqual(self.order(), "B|a c|ab")
+        icu = self.dump("--create").replace(b"LOCALE_PROVIDER = libc", b"LOCALE_PROVIDER = icu ICU_LOCALE = 'de-DE'")
+        self.loads(icu, self.ROWS, sort="source")
+        self.assertEqual(self.order(), "a c|ab|B")
+        self.setUp(english)
+        self.loads(archive, "sorts text by en_US (glibc); its source sorts by code point", sort="target")
+        self.loads(self.dump(), "sorts text by en_US (glibc); the dump does not name")
+        self.assertEqual(self.order(), "ab|a c|B")
+        self.setUp("LOCALE_PROVIDER icu ICU_LOCALE 'en-US'", "en-US")
+        self.refuses([(archive, "replace=true sort=target`")], sort="source")
+
+    def test_a_move_goes_by_how_the_container_sorts(self) -> None:
+        self.setUp("LOCALE 'en_US.utf8'")
+        self.assertEqual(Source(self.new.enter, "", "wiki").order_comment(), "")
+        claimed = self.dump("--create").replace(b"'C.UTF-8'", b"'en_US.utf8'") + self.source.expectation().encode()
+        self.ends(self.receive(is_trial=True), b"1\n\n" + claimed, 0, "accepts its schema")
+        as_on_alpine = f"1\n{self.source.order_comment()}\n".encode() + claimed
+        self.ends(self.receive(is_trial=True), as_on_alpine, 1, "run `move sort=source`")
+        self.ends(self.receive(sort="source"), as_on_alpine, 0, "All checksums match")
+        self.assertEqual(self.order(), "B|a c|ab")
 
     def test_every_form_gives_the_owner_the_same_data(self) -> None:
         forms = ("-Fp", "-Z1", "-Fc", "--column-inserts", "--clean", "--clean --if-exists --create", "--quote-all-identifiers")
@@ -196,7 +229,7 @@ class PostgreSQL(Loads):
         self.cleans_replaced_data(PostgresqlDatabases(self.new.sql), self.dump(), lambda: self.new.sql(empty, "wiki"))
 
     def test_a_lost_primary_ends_the_load(self) -> None:
-        process, rows = self.start("load", "wiki", "", ""), b"row\n" * 500000
+        process, rows = self.start("load", "wiki", "", "", ""), b"row\n" * 500000
         process.stdin.write(b"-- PostgreSQL database dump\nCREATE TABLE public.t (a text); COPY public.t FROM stdin;\n" + rows)
         self.new.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid > 0 AND pid != pg_backend_pid()")
         self.assertEqual(self.ends(process, rows, 1, "primary was lost. wiki is unchanged").splitlines()[2:], [])
@@ -211,7 +244,7 @@ class PostgreSQL(Loads):
         standby.send_signal(signal.SIGSTOP)
         rows = b"INSERT INTO public.t SELECT repeat('x', 1000) FROM generate_series(1, 1000);\n" * 100
         dump = b"-- PostgreSQL database dump\nCREATE TABLE public.t (a text);" + rows + b"-- PostgreSQL database dump complete"
-        process = self.start("load", "wiki", "", "")
+        process = self.start("load", "wiki", "", "", "")
         process.stdin.write(dump)
         process.stdin.flush()
         self.assertIn(b"MB read", process.stdout.readline())

@@ -3,7 +3,8 @@
 import import_paths  # noqa: F401
 from stacks_fixture import Tables
 from windlass_lib.errors import Failure
-from windlass_load import mariadb_plan, postgresql_plan
+from windlass_load import mariadb_plan, order_plan, postgresql_plan
+from windlass_load.order_plan import CODE_POINT, Order, Request, Sort
 from windlass_load.statements import Script
 
 SIZES = (1, 2, 7, 255, 300, 1 << 20)
@@ -28,6 +29,44 @@ class Splitting(Tables):
                 dump = script(b"COPY t FROM stdin;\n" + rows + b"\\.\nSELECT 1;", size)
                 next(statements := dump.postgresql())
                 self.assertEqual((b"".join(dump.rows()), *statements), (rows, (rows.count(b"\n") + 3, b"SELECT 1;")))
+
+
+class Sorting(Tables):
+    def test_the_order_of_a_dump(self) -> None:
+        rows = [
+            ("the official image", "ENCODING = 'UTF8' LOCALE_PROVIDER = libc LOCALE = 'en_US.utf8';", Order("en_US")),
+            ("PostgreSQL 12", "ENCODING = 'UTF8' LC_COLLATE = 'en_US.UTF-8' LC_CTYPE = 'C';", Order("en_US")),
+            ("no language", "LOCALE = 'C.UTF-8';", CODE_POINT),
+            ("ICU", "LOCALE_PROVIDER = icu LOCALE = 'C' ICU_LOCALE = 'de_DE';", Order("de-DE", is_icu=True)),
+            ("PostgreSQL's own", "LOCALE_PROVIDER = builtin LOCALE = 'en_US.utf8' BUILTIN_LOCALE = 'C.UTF-8';", CODE_POINT),
+            ("none", "TEMPLATE = template0 OWNER = shop;", None),
+        ]
+        self.check(order_plan.of_creation, rows)
+
+    def test_whose_order_counts(self) -> None:
+        def decide(source: Order, request: Request) -> Order | str:
+            try:
+                return order_plan.choose(source, english, request)
+            except Failure as refusal:
+                return str(refusal).split("run ` ")[1].partition("`")[0]
+
+        english, german = Order("en_US"), Order("de_DE")
+        rows = [
+            ("the same", english, Request(Sort.UNDECIDED), english),
+            ("another", CODE_POINT, Request(Sort.UNDECIDED), "sort=source"),
+            ("another, kept", CODE_POINT, Request(Sort.SOURCE), CODE_POINT),
+            ("another, changed", german, Request(Sort.TARGET), english),
+            ("one that a standby would lack", german, Request(Sort.SOURCE), "sort=target"),
+            ("against the definition", CODE_POINT, Request(Sort.SOURCE, is_fixed=True), "sort=target"),
+        ]
+        self.check(decide, rows)
+
+    def test_only_the_chosen_database_counts(self) -> None:
+        part = b"CREATE DATABASE %b WITH LOCALE = '%b';\n\\connect %b\nCREATE TABLE t ();\n"
+        body = part % (b"a", b"C", b"a") + part % (b'"b c"', b"sv_SE.utf8", b"-reuse-previous=on \"dbname='b c'\"")
+        dump = b"-- PostgreSQL database dump\n" + body + b"-- PostgreSQL database dump complete"
+        for source, order in (("a", CODE_POINT), ("b c", Order("sv_SE"))):
+            self.assertEqual([step.order for step in postgresql_plan.steps(script(dump).postgresql(), source)], [order, None])
 
 
 class Adapting(Tables):

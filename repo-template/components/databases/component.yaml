@@ -102,12 +102,13 @@ tasks:
       database: { type: text, example: shop, required: true }
       from: &from { description: "The database to take, if there are several.", type: text, example: shop_production }
       replace: &replace { description: Replace existing data. It is kept under another name., type: boolean }
+      sort: &sort { description: "PostgreSQL: whose sort order counts if the data's and the database's differ.", choice: [source, target] }
     # Without `exec`, so that a swap can outlive an interrupted task.
-    run: windlass-load load "$database" "$replace" "$from"
+    run: windlass-load load "$database" "$replace" "$from" "$sort"
   move-database:
     description: Receive a stack's database, as a step of `windlass run stacks move-database`.
     when: '"postgresql" in node.roles'
-    args: { stack: { type: text, required: true }, from: *from, replace: *replace }
+    args: { stack: { type: text, required: true }, from: *from, replace: *replace, sort: *sort }
     input:
       when: '"postgresql" in node.roles'
       plan: &elsewhere |

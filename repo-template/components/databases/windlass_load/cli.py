@@ -1,11 +1,12 @@
-"""load KEY REPLACE FROM    the task `load`, with the dump on standard input
-receive                  PostgreSQL's side of the task `move-database`
-stage LIVE               loads standard input for a database of PostgreSQL, and prints the name that it has meanwhile
-swap LIVE LOADED         replaces a database of PostgreSQL by another
+"""load KEY REPLACE FROM SORT  the task `load`, with the dump on standard input
+receive                     PostgreSQL's side of the task `move-database`
+stage LIVE                  loads standard input for a database of PostgreSQL, and prints the name that it has meanwhile
+swap LIVE LOADED            replaces a database of PostgreSQL by another
 """
 
 import json
 import os
+import shlex
 import signal
 import subprocess
 from pathlib import Path
@@ -17,6 +18,7 @@ from . import load_plan, loading
 from .loading import Engine, tell
 from .mariadb import MariaDB
 from .mariadb_client import Login
+from .order_plan import Request, Sort
 
 FOLDER = Path("/etc/windlass/databases")
 
@@ -32,16 +34,18 @@ def _find_primary() -> None:
     os.environ.update(entry.partition("=")[::2] for entry in done.stdout.split("\0") if entry.startswith("PG"))
 
 
-def _postgresql(database: str, must_compare: bool = False) -> Engine:
+def _postgresql(database: str, sort: Sort, command: str = "", must_compare: bool = False) -> Engine:
     # Nodes with only Galera lack its library.
     from .postgresql import PostgreSQL
 
     _find_primary()
-    return PostgreSQL(database, must_compare)
+    definitions = (json.loads(path.read_bytes()) for path in FOLDER.glob("postgresql/defined/*.json"))
+    is_fixed = any(definition["name"] == database and definition["locale"] for definition in definitions)
+    return PostgreSQL(database, Request(sort, command, is_fixed), must_compare)
 
 
 def _stage(live: str) -> None:
-    engine = _postgresql(live)
+    engine = _postgresql(live, Sort.TARGET)
     loading.stage(engine, may_replace=True)
     print(engine.staging)
 
@@ -55,25 +59,28 @@ def _swap(live: str, loaded: str) -> None:
     print(*swap(Session("template1"), live, loaded) or ["No data was replaced."])
 
 
-def _defined(key: str) -> Engine:
+def _defined(key: str, sort: Sort, command: str) -> Engine:
     in_mariadb, in_postgresql = ([path.stem for path in FOLDER.glob(f"{part}defined/*.json")] for part in ("", "postgresql/"))
     if key in in_postgresql:
-        return _postgresql(_read(f"postgresql/defined/{key}.json")["name"])
+        return _postgresql(_read(f"postgresql/defined/{key}.json")["name"], sort, command)
     if key not in in_mariadb:
         raise NotHere(f"this node has no database {key}; it has: {', '.join(sorted(in_mariadb + in_postgresql)) or 'none'}")
     name = _read(f"defined/{key}.json")["name"]
     return MariaDB(Login(f"--host={_read('node.json')['address']}", name, _read(f"passwords/{key}.json")[name], name))
 
 
-def _load(key: str, may_replace: bool, source: str) -> None:
-    engine = _defined(key)
+def _load(key: str, may_replace: bool, source: str, sort: Sort) -> None:
+    arguments = [key, *(["replace=true"] if may_replace else []), *([f"from={source}"] if source else [])]
+    engine = _defined(key, sort, f"windlass run databases load {shlex.join(arguments)}")
     rows = loading.stage(engine, may_replace, source, needs_tables=True)
     print(f"Loaded {load_plan.summary(rows)} into {engine.database}.", *loading.swap(engine), sep="\n")
 
 
 def _receive(order: dict[str, Any]) -> None:
     """The sender waits for the first line, and names the size of its database."""
-    engine = _postgresql(order["database"], must_compare=not order["is_trial"])
+    # An earlier release of the component stacks has no `sort`, and announces the change itself.
+    sort = Sort(order.get("sort", Sort.TARGET))
+    engine = _postgresql(order["database"], sort, order.get("command", ""), must_compare=not order["is_trial"])
     load_plan.require_empty(engine.database, [] if order["may_replace"] else engine.filled())
     engine.discard()
     print("ready", flush=True)
@@ -95,8 +102,8 @@ def _receive(order: dict[str, Any]) -> None:
 
 def _run(words: list[str]) -> None:
     match words:
-        case ["load", key, replace, source]:
-            _load(key, replace == "true", source)
+        case ["load", key, replace, source, sort]:
+            _load(key, replace == "true", source, Sort(sort))
         case ["receive"]:
             _receive(json.loads(os.environ["WINDLASS_STEP"]))
         case ["stage", live]:

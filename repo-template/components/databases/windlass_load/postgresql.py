@@ -5,7 +5,7 @@ import secrets
 import sys
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, TypeVar
@@ -14,8 +14,10 @@ import psycopg2  # type: ignore[import-untyped]
 from windlass_lib.errors import Failure
 from windlass_lib.sql.postgresql import identifier
 
-from . import load_plan, postgresql_plan, postgresql_swap
+from . import load_plan, order_plan, postgresql_plan, postgresql_swap
 from .load_plan import listed
+from .loading import tell
+from .order_plan import Order, Request
 from .postgresql_plan import Action, Step, unquoted
 from .postgresql_session import USER_OBJECT, Session, complaint
 from .statements import Script
@@ -29,10 +31,10 @@ Item = TypeVar("Item")
 class PostgreSQL:
     NAME = "PostgreSQL"
 
-    def __init__(self, database: str, must_compare: bool = False) -> None:
+    def __init__(self, database: str, request: Request, must_compare: bool = False) -> None:
         self.database, self.staging = database, load_plan.staging_name(database)
         self._loader, self._password = load_plan.loader_name(database), secrets.token_hex()
-        self._must_compare, self._admin = must_compare, Session("postgres")
+        self._request, self._must_compare, self._admin = request, must_compare, Session("postgres")
         self._owner = "".join(self._admin.run("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", database))
         if not self._owner:
             raise Failure(f"PostgreSQL has no database {database}. Push its file in databases/ first, in a commit of its own")
@@ -48,17 +50,26 @@ class PostgreSQL:
         self._admin.run(f"DROP DATABASE IF EXISTS {self.staging} WITH (FORCE)")
         self._admin.run(f"DROP ROLE IF EXISTS {self._loader}")
 
-    def create(self) -> None:
-        """With the locale and the extensions of the live database, which Git defines."""
+    def _row(self, database: str) -> dict[str, Any]:
+        """PostgreSQL 17 has renamed the column with ICU's locale."""
+        (row,) = self._admin.run("SELECT to_json(d) FROM pg_database d WHERE datname = %s", database)
+        return {"datlocale": row.get("daticulocale"), **row}
+
+    def _order(self, database: str) -> Order:
+        row = self._row(database)
+        return order_plan.named(row["datlocale"] or row["datcollate"], is_icu=row["datlocprovider"] == "i")
+
+    def create(self, order: Order | None = None) -> None:
+        """With the extensions of the live database, which Git defines, and by default with its order."""
         admin, loader = self._admin, self._loader
         verifier = psycopg2.extensions.encrypt_password(self._password, loader, admin.connection, "scram-sha-256")
         admin.run(f"CREATE ROLE {loader} LOGIN BYPASSRLS PASSWORD %s", verifier)
-        (like,) = admin.run("SELECT to_json(d) FROM pg_database d WHERE datname = %s", self.database)
+        like = self._row(self.database) | (order_plan.columns(order) if order else {})
         options = "ENCODING %s LC_COLLATE %s LC_CTYPE %s"
         values = [like["encoding"], like["datcollate"], like["datctype"]]
         if like["datlocprovider"] == "i":
             options += " LOCALE_PROVIDER icu ICU_LOCALE %s"
-            values.append(like.get("datlocale") or like["daticulocale"])
+            values.append(like["datlocale"])
         admin.run(f"CREATE DATABASE {self.staging} OWNER {loader} TEMPLATE template0 {options}", *values)
         admin.run(f"REVOKE ALL ON DATABASE {self.staging} FROM PUBLIC")
         with closing(Session(self.database)) as live, closing(Session(self.staging)) as new:
@@ -74,17 +85,25 @@ class PostgreSQL:
         """A real login, because a dump could undo SET ROLE."""
         primary = self._admin.connection.info
         host = "127.0.0.1" if primary.host.startswith("/") else primary.host
-        return closing(Session(self.staging, host=host, port=primary.port, user=self._loader, password=self._password))
+        session = Session(self.staging, host=host, port=primary.port, user=self._loader, password=self._password)
+        # The swap's commit waits for all of it.
+        session.run("SET synchronous_commit = off")
+        return closing(session)
 
     def load(self, chunks: Iterator[bytes], source: str) -> list[int]:
         """Returns the number of rows in each table."""
-        script, expected = Script(_paced(chunks)), None
-        with self._log_in() as session:
-            # The swap's commit waits for all of it.
-            session.run("SET synchronous_commit = off")
+        script, expected, dumped, live = Script(_paced(chunks)), None, None, self._order(self.database)
+        with ExitStack() as sessions:
+            session = sessions.enter_context(self._log_in())
             for step in _paced(postgresql_plan.steps(script.postgresql(), source)):
                 if step.action is Action.EXPECT:
                     expected = json.loads(step.text)
+                elif step.order:
+                    dumped = step.order
+                    if (chosen := order_plan.choose(dumped, live, self._request)) != self._order(self.staging):
+                        self.discard()
+                        self.create(None if chosen == live else chosen)
+                        session = sessions.enter_context(self._log_in())
                 else:
                     self._apply(session, step, script)
             if session.connection.info.transaction_status:
@@ -95,6 +114,9 @@ class PostgreSQL:
             session.run("ANALYZE")
             rows = [session.run(f"SELECT count(*) FROM ONLY {table}")[0] for table in session.run(TABLES)]
         self._hand_over()
+        if (order := self._order(self.staging)) != dumped:
+            former = f"its source sorts by {dumped}" if dumped else "the dump does not name the order of its source"
+            tell(f"{self.database} sorts text by {order}; {former}.")
         return rows
 
     def _apply(self, session: Session, step: Step, script: Script) -> None:

@@ -7,6 +7,7 @@ from enum import Enum, auto
 
 from windlass_lib.errors import Failure
 
+from . import order_plan
 from .load_plan import Sections
 from .statements import Statement
 
@@ -20,10 +21,13 @@ LEFT_OUT = re.compile(
 )
 BOUNDARY = re.compile(rb"-- PostgreSQL database (?:cluster )?dump( complete)?$")
 CONNECT = re.compile(rb"""\\c(?:onnect)? (?:-reuse-previous=on "dbname='(.*)'"|(%b))""" % NAME)
+CREATION = re.compile(rb"CREATE DATABASE (%b) WITH (.*)" % NAME)
 SETTING = re.compile(rb"ALTER DATABASE (%b) (SET .*)" % NAME, re.DOTALL)
 EXTENSION = re.compile(rb"CREATE EXTENSION (?:IF NOT EXISTS )?(%b) WITH SCHEMA (%b)" % (NAME, NAME))
 # The task `move-database` ends its dump with this command and a line of JSON.
 EXPECT = b"\\windlass-expect "
+# The same task begins with this comment if the source ignores its locale, as PostgreSQL does on Alpine.
+BY_CODE_POINT = b"-- windlass: sorted by code point"
 
 
 class Action(Enum):
@@ -33,6 +37,8 @@ class Action(Enum):
     COPY = auto()
     SKIP_ROWS = auto()
     EXPECT = auto()
+    # It precedes the content of the chosen database, if the dump names that database's order.
+    SORT = auto()
 
 
 @dataclass(frozen=True)
@@ -40,6 +46,7 @@ class Step:
     action: Action
     line: int
     text: bytes
+    order: order_plan.Order | None = None
 
 
 def unquoted(name: bytes) -> str:
@@ -49,14 +56,22 @@ def unquoted(name: bytes) -> str:
 def steps(statements: Iterable[Statement], source: str) -> Iterator[Step]:
     sections, unfinished, is_dump = Sections(source, ("template1",)), 0, False
     settings: list[tuple[str, Step]] = []
+    orders: dict[str, order_plan.Order | None] = {}
+    actual = None
     for line, text in statements:
         if boundary := BOUNDARY.match(text):
             unfinished += -1 if boundary[1] else 1
             is_dump = True
         elif not is_dump and not text.startswith(b"--"):
             break
+        elif text.startswith(BY_CODE_POINT):
+            actual = order_plan.CODE_POINT
+        elif creation := CREATION.match(text):
+            orders[unquoted(creation[1])] = actual or order_plan.of_creation(creation[2].decode(errors="replace"))
         elif connect := CONNECT.match(text):
             sections.current = unquoted(connect[1] or connect[2] or b"")
+            if (order := orders.pop(sections.current, None)) and sections.is_chosen and (source or not sections.seen):
+                yield Step(Action.SORT, line, b"", order)
         elif setting := SETTING.match(text):
             settings.append((unquoted(setting[1]), Step(Action.CONFIGURE, line, setting[2])))
         elif not LEFT_OUT.match(text):

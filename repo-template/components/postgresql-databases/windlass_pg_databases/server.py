@@ -14,6 +14,9 @@ from .privileges import Held
 from .user_plan import OWNER, Database, Login, Obstacle, User
 
 ROTATING = "windlass_rotating"
+# The official image's order, which the component postgresql compiles. No locale of ICU treats spaces and punctuation alike.
+DEFAULT_LOCALE = "en_US.utf8"
+CODE_POINT = "C"
 # These override whatever an application has set for its database, and keep verifiers out of the log.
 SETTINGS = """search_path=pg_catalog role=none default_transaction_read_only=off statement_timeout=0 lock_timeout=2min
     idle_session_timeout=0 log_statement=none log_min_error_statement=panic log_min_duration_statement=-1"""
@@ -32,7 +35,8 @@ FROM pg_authid LEFT JOIN windlass.users ON name = rolname ORDER BY 1
 """
 # PostgreSQL 17 renamed the column.
 DATABASE = """
-SELECT pg_get_userbyid(datdba), coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', datcollate)
+SELECT pg_get_userbyid(datdba),
+    coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', split_part(datcollate, '.', 1))
 FROM pg_database d WHERE datname = %s
 """
 OBSTACLES = {
@@ -115,7 +119,8 @@ def _refuse_obstacles(session: Session, database: Database, existing: dict[str, 
         if user.name in existing and (obstacle := user_plan.obstacle(user, existing[user.name])):
             raise Failure(f"the user {user.name} of the database {name} {OBSTACLES[obstacle]}")
     # ICU would accept any text, and sort by its root locale.
-    if database.locale and not session.run("SELECT 1 FROM pg_collation WHERE collname = %s", f"{database.locale}-x-icu"):
+    is_icu = database.locale not in ("", CODE_POINT)
+    if is_icu and not session.run("SELECT 1 FROM pg_collation WHERE collname = %s", f"{database.locale}-x-icu"):
         raise Failure(f"the locale {database.locale} of the database {name} is unknown. Write one such as en-US")
     for owner, locale in session.run(DATABASE, name):
         if owner not in (name, "postgres"):
@@ -156,13 +161,22 @@ def _change_login(session: Session, name: str, before: Login | None, after: Logi
 
 
 def _create_database(session: Session, database: Database) -> None:
+    """An existing database keeps its order."""
     name = identifier(database.name)
     if not session.run(DATABASE, database.name):
         create = f"CREATE DATABASE {name} OWNER {name} TEMPLATE template0"
-        if database.locale:
+        if database.locale == CODE_POINT:
+            session.run(f"{create} LOCALE 'C.UTF-8'")
+        elif database.locale:
             session.run(f"{create} LOCALE_PROVIDER icu ICU_LOCALE %s", database.locale)
         else:
-            session.run(create)
+            try:
+                session.run(f"{create} LOCALE %s", DEFAULT_LOCALE)
+            except psycopg2.errors.WrongObjectType:
+                raise Failure(
+                    f"the primary lacks the locale {DEFAULT_LOCALE} for the database {database.name}. "
+                    "Run `windlass component update postgresql`, and push that before you add the database"
+                ) from None
         print(f"created the database {database.name}")
     session.run(f"ALTER DATABASE {name} OWNER TO {name}")
     if session.run("SELECT 1 WHERE has_database_privilege('public', %s, 'CONNECT, TEMPORARY')", database.name):
