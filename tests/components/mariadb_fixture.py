@@ -15,7 +15,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from import_paths import LIBRARY
-from windlass_backups import system
+from windlass_backups import space, system
 from windlass_backups.copies import galera as galera_copies
 from windlass_backups.galera import backup as galera_backup, chains, restore as galera_restore
 from windlass_backups.mariadb import Server
@@ -87,6 +87,7 @@ class Backups:
         shared = {"GALERA": server, "settings": lambda: settings, "patiently": lambda step: step()}
         node = {"FOLDER": folder / "spool", "_server_run": lambda: "1"}
         stack.enter_context(patch.object(system, "RUN", folder))
+        stack.enter_context(patch.multiple(space, settings=lambda: settings, ETC=folder, RUN=folder, SPOOL=folder / "spool"))
         stack.enter_context(patch.multiple(galera_backup, **shared, **node))
         stack.enter_context(patch.multiple(galera_restore, **shared, STATE=folder))
         stack.enter_context(patch.object(galera_copies, "GALERA", server))

@@ -13,6 +13,7 @@ vars:
   postgres_at: "*:55"
   keep: 2d
   reserve: 1G
+  disk_percent: 100
   folders: {}
   exclude: []
 
@@ -23,6 +24,11 @@ var_types:
   postgres_at: { description: "When the PostgreSQL, MariaDB and MySQL servers of stacks are dumped.", type: text }
   keep: { description: "How long a node keeps PostgreSQL's logs, and Galera's dump and logs after the next dump.", type: duration, unit: s, min: 1h }
   reserve: { description: The disk space that dumps and restores leave free on a node., type: size, unit: B, min: 1M }
+  disk_percent:
+    description: How much of a disk backups may take on a node that has data or serves visitors. The oldest go first. A cluster's first store writes 20.
+    type: integer
+    min: 1
+    max: 100
   folders:
     description: Further folders to back up, by name.
     example: { mail: /var/mail }

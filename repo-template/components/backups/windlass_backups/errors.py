@@ -10,6 +10,10 @@ class DiskFull(Failure):
     """Free space has fallen to the reserve."""
 
 
+class OverLimit(DiskFull):
+    """Backups would exceed their share of the disk."""
+
+
 class Stalled(Failure):
     def __init__(self, seconds: float) -> None:
         super().__init__(f"timed out after {seconds:.0f} seconds without progress")

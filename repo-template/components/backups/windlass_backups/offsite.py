@@ -18,7 +18,7 @@ from windlass_lib import locks
 from windlass_lib.errors import Failure, printable
 from windlass_lib.process import run
 
-from . import datasets, git_repository
+from . import datasets, git_repository, system
 from .datasets import KINDS
 from .errors import ProcessFailure
 from .store import store
@@ -29,7 +29,7 @@ from .units import STAMP, counted
 TAG = "--tag=windlass"
 # For copies of the Git repository alone. `windlass rebuild --offsite` reads both tags.
 GIT_TAG = "--tag=windlass-git"
-CACHE = Path("/var/cache/windlass-restic")
+CACHE = system.RESTIC_CACHE
 # The ID of the repository at each location that was ever used.
 RECORDS = STATE / "offsite"
 # Even a stalled restic reads and writes a little, as when it renews its lock.

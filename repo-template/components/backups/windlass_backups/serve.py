@@ -12,7 +12,7 @@ from windlass_lib.errors import Failure
 
 from . import datasets, git_repository, spool, volumes
 from .datasets import Dataset
-from .files import inventory, sqlite, stream
+from .files import inventory, sqlite, stream, usage
 from .galera import backup as galera_backup
 from .servers import dumps
 from .system import REBUILD_MARK, Json, settings
@@ -47,6 +47,15 @@ def _items(dataset: Dataset) -> Iterator[stream.Item]:
             for entry, content in stream.walk(path, skip=(".",)):
                 if entry["path"] == "." or entry["path"].split("/")[1] in current:
                     yield entry, content
+
+
+def _estimate(dataset: Dataset, since: float | None) -> Json:
+    """For a store that must make room first."""
+    if since is None or dataset.name == datasets.GIT:
+        return {}
+    if dataset.kind in ("volume", "folder"):
+        return usage.changes(volumes.locate(dataset), since, dumps.covered(dataset))
+    return usage.changes(galera_backup.FOLDER if dataset.kind == "galera" else dumps.spool(dataset), since)
 
 
 def _end_with_connection() -> None:
@@ -88,4 +97,5 @@ def serve() -> None:
         stored = inventory.read(sys.stdin.buffer) if request.get("inventory") else inventory.read_old_request(request)
         yield from inventory.subtract(_items(dataset), stored)
 
-    stream.send(sys.stdout.buffer, {"origin": _origin(dataset), "inventory": True} | _state(), missing())
+    header = {"origin": _origin(dataset), "inventory": True} | _state() | _estimate(dataset, request.get("estimate_since"))
+    stream.send(sys.stdout.buffer, header, missing())

@@ -26,6 +26,9 @@ PROGRAM = "/usr/local/sbin/windlass-backups"
 ETC = Path("/etc/windlass/backups")
 # Dumps and logs that wait for the store.
 SPOOL = Path("/var/backups/windlass")
+# As in archive-wal, which keeps a repository in it for each system identifier.
+WAL_ARCHIVE = Path("/var/backups/windlass-postgresql")
+RESTIC_CACHE = Path("/var/cache/windlass-restic")
 STATE = Path("/var/lib/windlass-backups")
 # `windlass rebuild` keeps it on the machines that it found empty, until it has finished.
 REBUILD_MARK = STATE.with_name("windlass-rebuild")
@@ -168,7 +171,22 @@ def publish(folder: Path, name: str) -> Path:
     return target
 
 
+_room_checks: list[Callable[[], None]] = []
+
+
+@contextmanager
+def checking_room(check: Callable[[], None]) -> Iterator[None]:
+    """Adds a check to `require_room`, which all code that writes much calls as it goes."""
+    _room_checks.append(check)
+    try:
+        yield
+    finally:
+        _room_checks.remove(check)
+
+
 def require_room(folder: Path, reserve: int) -> None:
+    for check in _room_checks:
+        check()
     disk = os.statvfs(folder)
     free = disk.f_bavail * disk.f_frsize
     if free < reserve or (disk.f_files and disk.f_favail < SPARE_INODES):

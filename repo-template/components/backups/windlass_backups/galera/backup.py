@@ -13,9 +13,10 @@ from windlass_lib.errors import Failure, NotHere, printable
 from windlass_lib.process import run
 from windlass_lib.sql.mariadb import text
 
-from .. import spool
+from .. import space, space_plan, spool
 from ..copies import marks as copy_marks
 from ..errors import EXPECTED
+from ..files import usage
 from ..mariadb import GALERA, USER_DATA, Table, compressed
 from ..retry import patiently
 from ..system import SPOOL, Json, chunks, lock, output, publish, read_json, save, save_json, settings, workspace
@@ -176,7 +177,9 @@ def _expire() -> None:
 
 def _dump() -> None:
     _expire()
-    with workspace(FOLDER / ".new") as folder:
+    # The last dump and the logs since then have all that the next one will.
+    expected = sum(usage.of_folder(chain.path) for chain in chains(FOLDER)[-1:])
+    with workspace(FOLDER / ".new") as folder, space.limited(folder, expected, folder):
         facts: Json = {"run": _server_run(), "lower_case": GALERA.sql("SELECT @@lower_case_table_names")}
         facts["cluster"] = GALERA.sql("SHOW STATUS LIKE 'wsrep_cluster_state_uuid'").split()[-1]
         facts |= {"settings": _settings(), "zone": str(Path("/etc/localtime").resolve()).partition("/zoneinfo/")[2] or "UTC"}
@@ -216,11 +219,27 @@ def _copy_logs() -> None:
         patiently(lambda: None if _extend() else _dump())
 
 
+def _purge_copied() -> None:
+    """MariaDB would keep them for days, uncompressed. Logs with another name are the owner's."""
+    if not (disk := space.disk_of(FOLDER)):
+        return
+    # A dump in progress begins in a log that the last chain has already.
+    with suppress(BlockingIOError), lock("dump", locks.EXCLUSIVE | locks.AT_ONCE), lock("logs"):
+        uncopied = _log_path(chains(FOLDER)[-1].next_number())
+        used = sum(log.stat().st_size for log in uncopied.parent.glob("mariadb-bin.[0-9]*"))
+        # The other half is for the writes until the next run.
+        if uncopied.stem == "mariadb-bin" and used > disk.limit * space_plan.BINLOG_SHARE / 2:
+            GALERA.sql(f"PURGE BINARY LOGS TO {text(uncopied.name)}")
+
+
 def logs() -> None:
     _expire()
-    _copy_logs()
-    if _record_new_tables():
+    with space.limited(FOLDER, 0):
         _copy_logs()
+        if _record_new_tables():
+            _copy_logs()
+    _purge_copied()
+    space.settle(FOLDER)
 
 
 def checksums() -> None:

@@ -50,6 +50,8 @@ def _start(replay: Replay) -> None:
     lower_case, page_size = int(replay.facts["lower_case"]), int(replay.facts.get("settings", {}).get("innodb_page_size", 16384))
     options = ["--no-defaults", f"--datadir={WORK}/data", f"--lower-case-table-names={lower_case}"]
     options += [f"--innodb-page-size={page_size}", "--innodb-log-file-size=32M"]
+    # The store may share 1 GB with the live server. By default, each of these caches grows to 128 MB.
+    options += ["--innodb-buffer-pool-size=48M", "--key-buffer-size=8M", "--aria-pagecache-buffer-size=8M"]
     options += ["--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=0", "--debug-no-sync"]
     run("mariadb-install-db", *options, "--skip-test-db", "--skip-name-resolve", "--auth-root-authentication-method=normal")
     (WORK / "init.sql").write_text(f"CREATE USER {ACCOUNT};\nGRANT ALL ON *.* TO {ACCOUNT} WITH GRANT OPTION;\n")

@@ -11,6 +11,7 @@ from typing import IO
 
 from windlass_lib.errors import Failure
 
+from .. import space
 from ..datasets import Dataset
 from ..errors import EXPECTED, DiskFull
 from ..files import inventory, stream
@@ -21,7 +22,7 @@ from ..system import Json, lock, publish, remove, require_room, save_json, setti
 from ..units import counted, moment, size, stamp
 from . import rebuilds, store
 from .connection import connect
-from .store import Series
+from .store import Series, Snapshot
 
 ANSWER_SECONDS = 30
 
@@ -38,8 +39,11 @@ def room(node: str, kind: str = "galera") -> int | None:
 @contextmanager
 def _request(series: Series, node: str, previous: Path | None) -> Iterator[tuple[Json, IO[bytes]]]:
     """The header of the node's stream, and the rest."""
+    request = {"dataset": series.name, "known": {}, "inventory": True}
+    if space.disk_of(store.root()):
+        request["estimate_since"] = Snapshot(previous).time if previous else 0
     with connect(node, store.stall_seconds()) as connection, io.BufferedReader(connection) as source:
-        connection.send([json.dumps({"dataset": series.name, "known": {}, "inventory": True}), "\n"], is_last=False)
+        connection.send([json.dumps(request), "\n"], is_last=False)
         header = stream.read_line(source)
         rebuilds.note(node, header)
         if header.get("inventory"):
@@ -100,14 +104,21 @@ def await_unused_name(series: Series) -> None:
             raise Failure(f"the snapshot {newest[0].path} is ahead of this machine's clock")
 
 
+def _expected(header: Json, node: str) -> int:
+    """The bytes that the pull will need on this machine, according to the node."""
+    parts = ("expected", "scratch") if node == settings()["name"] else ("expected",)
+    return sum(max(int(header.get(part, 0)), 0) for part in parts)
+
+
 def _fetch(dataset: Dataset, node: str) -> str:
     series, reserve = Series(dataset.name), settings("store")["reserve"]
     newest, damaged = series.snapshots()[-1:], series.path / "damaged"
     await_unused_name(series)
     previous = newest[0].path if newest and not damaged.exists() else None
     max_entries = settings("store").get("max_entries", store.MAX_ENTRIES)
-    with _resumable(series, reserve) as folder:
+    with _resumable(series, reserve) as folder, ExitStack() as claim:
         with _request(series, node, previous) as (header, source):
+            claim.enter_context(space.limited(folder, _expected(header, node), folder, series.partial))
             count, total = stream.receive(source, folder, reserve, previous, partial=series.partial, max_entries=max_entries)
             # This waits for the node's exit status.
             if source.read(1):
@@ -148,4 +159,4 @@ def pull(dataset: Dataset) -> str:
     try:
         return _pull(dataset)
     finally:
-        Series(dataset.name).apply_retention()
+        space.tidy(Series(dataset.name))

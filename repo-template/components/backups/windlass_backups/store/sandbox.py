@@ -4,13 +4,13 @@ import json
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from pathlib import Path
 
 from windlass_lib import systemd
 from windlass_lib.errors import Failure, last_line
 
-from .. import datasets
+from .. import datasets, space, space_plan
 from ..errors import ProcessFailure
 from ..galera.chains import Chain
 from ..galera.divergence_plan import Checksum, Tables
@@ -35,17 +35,26 @@ PROPERTIES = (
     "InaccessiblePaths=/dev/shm /tmp /var/tmp /etc/windlass -/media -/opt -/var/log -/var/backups",
     f"Environment=TZ=UTC TMPDIR={WORK}",
     "MemoryMax=60%",
+    # If memory runs out, the live servers must survive.
+    "OOMScoreAdjust=1000",
     "TasksMax=512",
     "KillSignal=SIGKILL",
 )
 
 
 @contextmanager
-def _run(verb: str, backup: Path, request: Json) -> Iterator[tuple[Path, str]]:
-    """The folder with the exported files, and the last line. By then no process of the sandbox is left."""
+def _run(verb: str, backup: Path, request: Json, drilled_bytes: int | None) -> Iterator[tuple[Path, str]]:
+    """The folder with the exported files, and the last line. By then no process of the sandbox is left.
+
+    A drill gives the size of its data, and stays within the backups' share of the disk. A restore may exceed that.
+    """
     with lock("scratch"):
         systemd.stop(UNIT)
-        with workspace(store.root() / ".scratch") as folder, (folder / "log").open("w+b") as log:
+        with (
+            workspace(store.root() / ".scratch") as folder,
+            nullcontext() if drilled_bytes is None else space.limited(folder, space_plan.scratch_bytes(drilled_bytes), folder),
+            (folder / "log").open("w+b") as log,
+        ):
             work, locales = folder / "work", folder / "locales"
             for writable in (work, locales):
                 writable.mkdir()
@@ -72,13 +81,19 @@ def _run(verb: str, backup: Path, request: Json) -> Iterator[tuple[Path, str]]:
 def restored(chain: Chain, request: Json) -> AbstractContextManager[tuple[Path, str]]:
     # Every member gets the rows, and only the store can query them all.
     room = {node: pull.room(node) for node in settings()["galera"] if "what" in request}
-    return _run("scratch", chain.path, request | {"room": room})
+    return _run("scratch", chain.path, request | {"room": room}, None)
 
 
 def replayed(snapshot: Snapshot, request: Json) -> AbstractContextManager[tuple[Path, str]]:
     """The same for the PostgreSQL cluster."""
     room = {node: pull.room(node, "postgresql") for node in datasets.postgresql_members() if "database" in request}
-    return _run("scratch-postgresql", snapshot.files, request | {"archive": snapshot.facts, "room": room})
+    return _run("scratch-postgresql", snapshot.files, request | {"archive": snapshot.facts, "room": room}, None)
+
+
+def drill_postgresql(snapshot: Snapshot) -> str:
+    request = {"archive": snapshot.facts, "room": {}}
+    with _run("scratch-postgresql", snapshot.files, request, snapshot.facts["size"]) as (_, line):
+        return line
 
 
 def _activity() -> list[str]:
@@ -123,7 +138,7 @@ def at_mark(out: Path) -> Tables | None:
 
 def drill(chain: Chain, mark: str | None) -> tuple[str, list[str], Tables | None]:
     """The result, the tables that were not compared, and the checksums at the mark."""
-    with restored(chain, {"mark": mark}) as (out, line):
+    with _run("scratch", chain.path, {"mark": mark, "room": {}}, chain.data_size()) as (out, line):
         return line, _names(out), at_mark(out)
 
 

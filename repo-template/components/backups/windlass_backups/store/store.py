@@ -1,7 +1,7 @@
 """The snapshots on the store, and which of them are kept.
 
 KIND/NAME/TIME/   files/, manifest.jsonl.gz, snapshot.json
-KIND/NAME/        drill.json, accepted.json, and `damaged` and .partial/ until the next complete pull
+KIND/NAME/        drill.json, accepted.json, sizes.json, and `damaged` and .partial/ until the next complete pull
 """
 
 import re
@@ -21,6 +21,7 @@ from ..galera.chains import chains
 from ..system import STATE, Json, empty_trash, expire, read_json, remove, save_json, settings, trash, unused
 from ..units import STAMP, moment, parse_time, size
 
+MARKER = ".windlass-store"
 PERIODS = {"last": "%F %T", "daily": "%F", "weekly": "%G %V", "monthly": "%Y %m"}
 # Smaller data halves too easily to mean anything.
 SIGNIFICANT = 1 << 20
@@ -34,7 +35,7 @@ MAX_ENTRIES = 10_000_000
 @cache
 def root() -> Path:
     path, record = Path(settings("store")["path"]), STATE / "store.json"
-    marker = path / ".windlass-store"
+    marker = path / MARKER
     is_known = record.exists() and read_json(record)["path"] == str(path)
     if is_known and not marker.exists():
         raise Failure(f"the snapshots in {path} are gone. Mount its disk; if it is lost, delete {record} to begin a new store")
@@ -186,18 +187,35 @@ class Series:
         save_json(self.path / "accepted.json", {"snapshot": losses[-1].after.time, "spared": spared})
         return end
 
+    def _spared(self, losses: list[Loss]) -> set[int]:
+        """The times of the last verified snapshot, and of those around a loss."""
+        return {
+            self.record("drill").get("snapshot", 0),
+            *(snapshot.time for loss in losses for snapshot in (loss.before, loss.after)),
+            *(spared for spared, end in self.record("accepted").get("spared", []) if time.time() < end),
+        }
+
+    def indispensable(self) -> list[Snapshot]:
+        """The snapshots that no lack of room deletes. The largest before a loss is among them, as it shows the loss."""
+        snapshots, losses = self.snapshots(), self.losses()
+        kept = self._spared(losses) | {snapshot.time for snapshot in snapshots[-1:]}
+        start = self.record("accepted").get("snapshot", 0)
+        for loss in losses:
+            earlier = [snapshot for snapshot in snapshots if start <= snapshot.time <= loss.before.time]
+            kept.add(max(reversed(earlier), key=lambda snapshot: snapshot.facts["size"]).time)
+            start = loss.after.time
+        return [snapshot for snapshot in snapshots if snapshot.time in kept]
+
     def expired(self, periods: Iterable[str] = PERIODS) -> list[Path]:
         """Periods count only if they have a snapshot, so neither a silent node nor a wrong clock ages anything out."""
         snapshots, losses = self.snapshots(), self.losses()
-        kept = {self.record("drill").get("snapshot")}
+        kept = self._spared(losses)
         for period in periods:
             newest = {time.strftime(PERIODS[period], time.gmtime(snapshot.time)): snapshot.time for snapshot in snapshots}
             kept.update(sorted(newest.values(), reverse=True)[: settings("store")["keep"][period]])
             if period == "daily" and self.name == POSTGRESQL:
                 days = sorted(newest, reverse=True)[: settings("store")["keep"][period]]
                 kept.update(end for end in _ends_of_bases(snapshots) if time.strftime(PERIODS[period], time.gmtime(end)) in days)
-        kept.update(snapshot.time for loss in losses for snapshot in (loss.before, loss.after))
-        kept.update(spared for spared, end in self.record("accepted").get("spared", []) if time.time() < end)
         held = losses[0].after.time if losses else 0
         return [snapshot.path for snapshot in snapshots if snapshot.time > held and snapshot.time not in kept]
 

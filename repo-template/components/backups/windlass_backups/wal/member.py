@@ -22,18 +22,17 @@ from windlass_lib import locks
 from windlass_lib.errors import Failure, NotHere
 from windlass_lib.process import run
 
-from .. import datasets
+from .. import datasets, space, space_plan
 from ..copies.postgresql_plan import IS_COPY
 from ..errors import Stalled
 from ..files import stream
 from ..servers.postgres import INHERITED, PSQL
-from ..system import STATE, Json, Watchdog, lock, process, read_json, require_room, runtime_file, save_json, settings
+from ..system import STATE, WAL_ARCHIVE, Json, Watchdog, lock, process, read_json, require_room, runtime_file, save_json, settings
 from ..units import moment
 from . import plan, programs as wal_programs
 from .plan import Base, Mark
 
-# As in archive-wal, which keeps a repository in it for each system identifier.
-ARCHIVE = Path("/var/backups/windlass-postgresql")
+ARCHIVE = WAL_ARCHIVE
 DATA = Path("/var/lib/postgresql/windlass/data")
 SOCKETS = Path("/run/postgresql")
 BASE = STATE / "base-backup.json"
@@ -44,6 +43,8 @@ ARCHIVER_SECONDS = 90
 ALERT_SECONDS = 600
 # After a failed base backup, the next waits this many times as long as that one took.
 BACKOFF = 10
+# A guess at how much smaller a base backup is than its data.
+COMPRESSION = 3
 # The commit gives a replay something to stop at. It must not wait for a standby.
 MARK = rf"""
 SET synchronous_commit = local;
@@ -134,7 +135,10 @@ def trim() -> None:
             logs.append((time.time() - path.lstat().st_mtime, path.lstat().st_size, path))
     logs.sort(reverse=True)
     disk = shutil.disk_usage(ARCHIVE)
-    count = plan.surplus_logs([log[:2] for log in logs], settings()["keep"], disk.total, disk.free - settings()["reserve"])
+    left = disk.free - settings()["reserve"]
+    if limited := space.disk_of(ARCHIVE):
+        left = min(left, int(limited.limit * space_plan.ARCHIVE_SHARE) - sum(log[1] for log in logs))
+    count = plan.surplus_logs([log[:2] for log in logs], settings()["keep"], disk.total, left)
     _delete([path for _, _, path in logs[:count]])
 
 
@@ -250,7 +254,9 @@ def _base(request: Json) -> Base:
         _delete_base()
         began = time.time()
         try:
-            made = _back_up(_repository(current.system), current.programs)
+            repository = _repository(current.system)
+            with space.limited(ARCHIVE, current.data_size // COMPRESSION, repository / "backup"):
+                made = _back_up(repository, current.programs)
         except Failure as error:
             _delete_base()
             _require_primary()

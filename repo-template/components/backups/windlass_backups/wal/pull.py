@@ -16,7 +16,7 @@ from typing import IO
 
 from windlass_lib.errors import Failure
 
-from .. import datasets
+from .. import datasets, space
 from ..datasets import POSTGRESQL
 from ..errors import EXPECTED, DiskFull, ProcessFailure, Stalled
 from ..files import inventory, stream
@@ -178,7 +178,7 @@ def _extend(primary: str, mark: Mark) -> Archive | None:
 
 def pull_logs() -> tuple[str, Mark, Archive | None]:
     """With a lock of its own, so that it never waits for a base backup."""
-    with lock("wal"):
+    with lock("wal"), space.limited(store.root(), 0, SERIES.unfinished, SERIES.partial / "logs"):
         primary, mark = _mark()
         return primary, mark, _extend(primary, mark)
 
@@ -223,7 +223,8 @@ def _renew(primary: str, mark: Mark, after: int) -> Base:
         with _pulling_logs():
             with _request(primary, {"ask": "base", "mark": asdict(mark), "after": after}) as (answer, _):
                 base = Base.parse(answer)
-            files = _receive_base(primary, base, mark.system, folder)
+            with space.limited(folder, base.size, folder, SERIES.partial / "base"):
+                files = _receive_base(primary, base, mark.system, folder)
         with lock("wal"):
             _switch_to(base, mark.system, files)
     return base
@@ -248,7 +249,7 @@ def pull_cluster() -> str:
             SERIES.discard_unfinished()
         raise
     finally:
-        SERIES.apply_retention()
+        space.tidy(SERIES)
 
 
 def is_behind(until: int) -> bool:
