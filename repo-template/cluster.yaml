@@ -1,6 +1,7 @@
 # The cluster as a whole. `windlass help keys-cluster` explains every key.
 name: example
 domain: example.org
+backups: with-first-data
 
 # Name -> addresses. A node's address in a network must lie inside it.
 # The ones here are for documentation (RFC 5737, RFC 3849): put your providers' in.

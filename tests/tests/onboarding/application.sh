@@ -23,6 +23,20 @@ release() {
     has_order
 }
 
+# Without a command that enables or takes a backup. The manual's steps are for `notes` in PostgreSQL.
+restore_deleted_row() {
+    local before steps
+    before=$(date -u '+%F %T')
+    windlass db shell shop <<<'DELETE FROM orders'
+    visit /orders/second -d item=cocoa | grep '1 order so far'
+    steps=$(sed -n '/^## Get a dropped table back/,/^## /s/^ *\$ \(windlass .*\)/\1 --yes/p' "$(dirname "$0")/../../../docs/restore.md" |
+        sed "s|postgresql/||; s/notes/shop/g; s/\"20.*\"/'$before'/")
+    bash -exc "$steps" </dev/null
+    visit / | grep '2 orders so far'
+    windlass db shell shop <<<"DELETE FROM orders WHERE item = 'cocoa'"
+    has_order
+}
+
 # Moves the time that `init` has named to this minute.
 upgrade_now() {
     windlass component show upgrades component.yaml | grep -x '  at: Sun 04:00'

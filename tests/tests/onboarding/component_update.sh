@@ -23,7 +23,8 @@ start_with_old_copies() {
     windlass init cluster --copy-components --domain example.org --no-https --accept-host-key "${nodes[@]/#/--node=root@}"
     cd cluster
     windlass app add example:shop --host shop.example.org --database --migrate 'python manage.py migrate' --health /health
-    windlass backup enable
+    # 0.4.0 lacks this variable.
+    sed -i '/disk_percent/d' cluster.yaml
     windlass component add windlass-worker
     rm -r components/python-library
     names=$(ls components)

@@ -28,7 +28,6 @@ define_shop() {
     windlass init cluster --domain example.org --accept-host-key --node "root@${vps1:?}"
     cd cluster
     windlass app add example:shop --host shop.example.org --database --migrate 'python manage.py migrate' --health /health
-    windlass backup enable
     sed -i 's/min_healthy_time: 10s/min_healthy_time: 1s/' cluster.yaml
 }
 

@@ -74,6 +74,8 @@ push() { git push; }
 verify() {
     eventually status
     status | has 'Deploy the shop'
+    in_checkout 'git pull -q origin main; windlass backup verify' | has 'galera/vps1: as of .* the checksums match'
+    if in_checkout 'windlass doctor --nodes 2>&1 || true' | has 'MiB of memory'; then false; fi
     grep -E '^(total_rss|total_shmem|total_mapped_file|anon|shmem|file_mapped) ' "$cgroup/memory.stat"
     [ "$(grep -rh --include="$events" '^oom_kill ' "$cgroup" | sort -u)" = 'oom_kill 0' ]
     echo 840M >"$cgroup/$limit"

@@ -1,5 +1,5 @@
-//! The README's quick start, unchanged, on a machine that has only systemd and sshd. A release,
-//! a scheduled reboot and a second machine follow.
+//! The README's quick start, unchanged, on a machine that has only systemd and sshd. A restore,
+//! a release, a scheduled reboot and a second machine follow.
 
 use std::fs;
 use std::process::Command;
@@ -101,6 +101,7 @@ fn six_commands_lead_to_an_application_with_a_database_and_https() -> Result<()>
     await_https(&owner, "www.example.org", first)?;
     first.sh("! command -v named")?;
     assert_eq!(owner.succeeds("git status --short")?.out, "");
+    application::step(&owner, "restore_deleted_row", first)?;
     assert_eq!(
         first.sh("mariadb -NBe 'SELECT item FROM shop.orders'")?,
         "tea"

@@ -33,7 +33,7 @@ STORY = """
     stop_ordering has_every_order has_archive serves_both runs_a_worker has_enough_memory compare
 """
 # The steps that the tutorial's cluster cannot do without.
-CLUSTER = "begin guide-1 soak_briefly guide-2 guide-3 guide-4 guide-5 guide-7.1 guide-7.2 guide-8 guide-9"
+CLUSTER = "begin guide-1 soak_briefly guide-2 guide-3 guide-4 guide-5 guide-8 guide-9"
 ESSENTIAL = {"begin", "soak_briefly", "add_archive", "start_ordering", "lead_on_vps1", "power_off_primary", "update"}
 COMMANDS = {
     command.step: command

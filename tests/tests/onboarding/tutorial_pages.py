@@ -16,7 +16,7 @@ VARYING = re.compile(
 )
 # They report a lost node with their exit status.
 EXITS_WITH_1 = {("guide-10", "windlass status"), ("guide-12", "windlass backup now")}
-ESSENTIAL = re.compile(r"windlass (init|app add|worker install|node|failover|backup enable)|git .*(push|pull)")
+ESSENTIAL = re.compile(r"windlass (init|app add|worker install|node|failover)|git .*(push|pull)")
 ROLLED_OUT = "remote: Rolled out"
 FAILED_ROLL = re.compile(r"Rolled back|Refused|Commit a fix")
 # What a replacement must not report of its own unfinished steps.

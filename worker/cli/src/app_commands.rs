@@ -169,7 +169,7 @@ pub(super) fn run(
             base,
             yes,
         } => edit.run(global, session, |edit| {
-            sync::run(edit, source.as_deref(), base.as_deref(), yes)
+            sync::run(edit, files, source.as_deref(), base.as_deref(), yes)
         }),
         EverydayCommand::Remove { edit, yes } => {
             edit.run(global, session, |edit| remove::run(edit, yes))

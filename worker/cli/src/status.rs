@@ -12,7 +12,7 @@ use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
 use windlass_engine::outcome::{Outcome, OutcomeExt as _};
 use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::model::{self, Drift, Model};
-use windlass_operations::backup::coverage;
+use windlass_operations::backup::coverage::{self, BackupShortfall};
 use windlass_operations::console::Console as _;
 use windlass_operations::examples;
 use windlass_operations::held::{correction, held_commit, rolled_commit, rolled_model};
@@ -31,7 +31,7 @@ use windlass_report::report::status::{self, ClusterFacts, first_to_end, is_stuck
 use windlass_service::certificates::{self, CertificateView};
 use windlass_service::daemon::status_socket;
 use windlass_service::health::HealthCheck;
-use windlass_service::json_output::{ClusterStatus, StatusAlert};
+use windlass_service::json_output::{ClusterStatus, StatusAlert, StatusBackups};
 use windlass_service::members::Wanted;
 use windlass_service::overview::latest;
 use windlass_service::overview::short_status::StatusVerdict;
@@ -95,7 +95,7 @@ pub(super) fn from_worker(
     output.text(&status.text);
     if let Ok(Some(mirror)) = &mirror {
         let session = Session::of_worker(mirror, output);
-        mention_backups(&session, None);
+        mention_backups(&session, backup_shortfall(&session, None));
         super::notify::mention_nobody(&session);
         mention_outdated(&session, files)?;
     }
@@ -135,6 +135,8 @@ pub(super) async fn run(
         title: alert.message.headline.plain(),
     });
     let history = history::read(session, &model.cluster.name).await;
+    let rolled = rolled_commit(session, &observed);
+    let shortfall = backup_shortfall(session, rolled.as_deref());
     let status = ClusterStatus {
         observed,
         certificates,
@@ -142,6 +144,10 @@ pub(super) async fn run(
         applications: health.applications(&ApplicationTable::default()),
         health: HealthGrid::of(&health),
         alerts: listed.collect(),
+        backups: shortfall.as_ref().map(|it| StatusBackups {
+            missing: it.missing.iter().cloned().collect(),
+            warning: it.line.plain(),
+        }),
         latest: history.latest,
         unfinished: history.unfinished,
     };
@@ -159,9 +165,8 @@ pub(super) async fn run(
     session.output.result(&status, || {
         text(session, args, &messages, &facts, &status, &health)
     })?;
-    let rolled = rolled_commit(session, &status.observed);
     mention_single_points(session, rolled.as_deref());
-    mention_backups(session, rolled.as_deref());
+    mention_backups(session, shortfall);
     super::notify::mention_nobody(session);
     mention_outdated(session, files)?;
     let has_trouble = messages
@@ -238,18 +243,21 @@ fn mention_outdated(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::Resu
     Ok(())
 }
 
-/// Goes by the `rolled` commit if the checkout has it. Changes neither the JSON nor the exit code.
-fn mention_backups(session: &Session<'_>, rolled: Option<&str>) {
+/// Goes by the `rolled` commit if the checkout has it.
+fn backup_shortfall(session: &Session<'_>, rolled: Option<&str>) -> Option<BackupShortfall> {
+    let snapshot = session.snapshot(rolled).or_else(|_| session.snapshot(None));
+    coverage::shortfall(&*snapshot.ok()?)
+}
+
+/// Does not change the exit code.
+fn mention_backups(session: &Session<'_>, shortfall: Option<BackupShortfall>) {
     let output = session.output;
-    if !output.is_json()
-        && let Ok(snapshot) = session.snapshot(rolled).or_else(|_| session.snapshot(None))
-        && let Some(line) = coverage::line(&snapshot)
-    {
+    if let Some(BackupShortfall { line, .. }) = shortfall.filter(|_| !output.is_json()) {
         output.text(&format!("\n{}", output.layout().paragraph(&line)));
     }
 }
 
-/// Goes by the same commit as `mention_backups`.
+/// Goes by the same commit as `backup_shortfall`.
 fn mention_single_points(session: &Session<'_>, rolled: Option<&str>) {
     let output = session.output;
     if !output.is_json()

@@ -31,10 +31,22 @@ pub struct ClusterStatus {
     /// One for each root cause, the worst first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub alerts: Vec<StatusAlert>,
+    /// Absent if the backups lack nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backups: Option<StatusBackups>,
     /// Of this state directory; absent where it knows of none.
     pub latest: Option<Report>,
     /// Begun, and not over: under way, or left by one who died.
     pub unfinished: Option<Unfinished>,
+}
+
+/// What the backups lack, according to the commit that the nodes run.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct StatusBackups {
+    /// The data that has no backup at all, such as `galera` or `stack/shop`.
+    pub missing: Vec<String>,
+    /// What would be lost first, as in the text.
+    pub warning: String,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]

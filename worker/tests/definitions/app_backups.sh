@@ -1,5 +1,5 @@
-# shellcheck shell=bash
-# The cases of `windlass backup enable`. app.sh runs them.
+# shellcheck shell=bash disable=SC2016
+# The cases of `windlass backup enable`, and of the backups that the first data brings. app.sh runs them.
 
 enable_backups() { : >last && windlass backup enable "$@"; }
 kit() { windlass backup kit "$1" --age-identity ~/key; }
@@ -118,4 +118,105 @@ backup_refusals_change_and_quote_nothing() {
     refused 'line 2' enable_backups --offsite b2:b --credentials - <<<$'ID=1\nhunter'
     refused 'the secret backup_offsite' enable_backups --offsite b2:b --credentials - <<<RESTIC_PASSWORD=hunter
     refused 'the credentials' enable_backups --offsite b2:b --credentials /dev/null
+}
+
+# The line that `init` writes, which the tests' own cluster.yaml lacks, as one of an earlier release does.
+is_new() {
+    "$program" init starter
+    grep '^backups:' starter/cluster.yaml >>cluster/cluster.yaml
+    commit cluster
+}
+
+awaits_backups() { has cluster.yaml with-first-data && [ ! -e cluster/components/backups ]; }
+
+# brings_backups COMMAND...: in that command's one commit.
+brings_backups() {
+    local before
+    awaits_backups
+    before=$(git -C cluster rev-parse HEAD)
+    : >last
+    "$@"
+    [ "$(git -C cluster rev-parse HEAD~)" = "$before" ]
+    said 'first data brings backups to vps1.'
+    said 'is on the same machine'
+    has nodes/vps1.yaml backup-store
+    has secrets/backups.vps1.age AGE
+    has cluster.yaml 'disk_percent: 20'
+    if has cluster.yaml with-first-data; then false; fi
+}
+
+# disk_percents NUMBER...: as the nodes get them.
+disk_percents() {
+    rm -rf rendered
+    windlass render --out "$PWD/rendered"
+    [ "$(find rendered -path '*/backups/node.json' | sort | xargs sed -n 's/.*"disk_percent": \(.*\),/\1/p' | xargs)" = "$*" ]
+}
+
+first_data_is_a_database() {
+    is_new
+    brings_backups add acme/shop:1 --port 80 --database
+    enable_backups
+    said 'enabled already'
+    enable_backups --offsite /mnt/disk
+    # A machine that only keeps backups may fill its disk.
+    node 2
+    sed -i 's/edge, web/backup-store/' cluster/nodes/vps2.yaml
+    sed -i 's/^order: .*/order: [vps1, vps2]/' cluster/cluster.yaml
+    commit cluster
+    enable_backups --store vps2
+    disk_percents 20 100
+}
+
+first_data_is_a_queue() {
+    is_new
+    brings_backups add acme/shop:1 --port 80 --redis
+}
+
+first_data_comes_with_a_setting() {
+    is_new
+    add acme/shop:1 --port 80
+    brings_backups windlass app set shop --volume uploads:/uploads
+}
+
+first_data_comes_with_a_compose_file() {
+    is_new
+    shop_with 'init: true'
+    add shop
+    shop_with 'volumes: ["files:/files"]' 'volumes: { files: }'
+    brings_backups windlass app sync shop ./shop --yes
+}
+
+first_data_brings_no_backups_back_that_were_removed() {
+    is_new
+    add acme/shop:1 --port 80 --volume uploads:/uploads
+    git -C cluster rm -rq components/backup{s,-store} 'secrets/backups.*'
+    sed -i 's/, backup-store//' cluster/nodes/vps1.yaml
+    sed -i '/disk_percent/d' cluster/cluster.yaml
+    commit cluster
+    windlass app set shop --database postgres
+    [ ! -e cluster/components/backups ]
+}
+
+first_data_of_an_earlier_cluster_is_only_offered_backups() {
+    add acme/shop:1 --port 80 --volume uploads:/uploads
+    said 'There is no backup of stack/shop: run `windlass backup enable`.'
+    [ ! -e cluster/components/backups ]
+    enable_backups
+    disk_percents 20
+    # A store from before the limit gets none.
+    sed -i '/disk_percent/d' cluster/cluster.yaml
+    commit cluster
+    enable_backups --offsite /mnt/disk
+    disk_percents 100
+}
+
+first_data_that_is_defined_manually_raises_an_alert() {
+    is_new
+    add acme/shop:1 --port 80
+    sed -i 's/swarm/swarm, galera/' cluster/nodes/vps1.yaml
+    commit cluster
+    # Without a network, the probes end at once.
+    bwrap --dev-bind / / --unshare-net "$program" -C cluster status --format json >last || true
+    said '"title": "There is no backup of galera."'
+    said '"backups": { "missing": [ "galera" ], "warning": "There is no backup of galera: run `windlass backup enable`." }'
 }

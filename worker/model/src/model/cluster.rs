@@ -263,6 +263,14 @@ impl Default for WrittenPolicy {
     }
 }
 
+/// When a cluster gets its backups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum BackupStart {
+    /// In the commit that adds the first database or volume.
+    WithFirstData,
+}
+
 /// Which turns wait for `min_healthy_time`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]

@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::cluster::{SoakTurns, WrittenOverride, WrittenPolicy};
+use super::cluster::{BackupStart, SoakTurns, WrittenOverride, WrittenPolicy};
 use super::definitions::{PlacementForm, Ssh, UpstreamForm, WrittenForward};
 use super::dns_provider::WrittenChallengeZone;
 use super::names::Label;
@@ -44,6 +44,9 @@ extra_keys! {
         components: BTreeMap<ComponentName, WrittenOverride>,
         /// The components of Windlass that the cluster uses, and their release.
         built_in: Option<ComponentPin>,
+        /// With `with-first-data`, which `init` writes, the first database or volume brings backups.
+        /// Windlass then removes the key. Delete it earlier if the cluster needs no backups.
+        backups: Option<BackupStart>,
     }
 }
 
@@ -158,6 +161,12 @@ impl FurtherKeys {
 
     pub(super) fn pin(&self) -> Option<&ComponentPin> {
         self.cluster.as_ref()?.built_in.as_ref()
+    }
+
+    /// Whether the cluster has `backups: with-first-data`.
+    pub fn awaits_backups(&self) -> bool {
+        let keys = self.cluster.as_ref();
+        keys.is_some_and(|keys| keys.backups.is_some())
     }
 
     pub fn regressions(&self) -> RegressionPolicy {

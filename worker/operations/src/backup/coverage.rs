@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use windlass_model::model;
+use windlass_model::model::{self, Model};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::Text;
 
@@ -50,14 +50,32 @@ fn worst_gap(layout: &BackupLayout) -> Option<BackupGap> {
     layout.data.iter().filter_map(|it| gap(layout, it)).min()
 }
 
-/// One line about what would be lost first; `None` if nothing, or if the definitions have errors.
-pub fn line(snapshot: &Snapshot) -> Option<Text> {
+/// What the cluster's backups lack.
+pub struct BackupShortfall {
+    /// The names of the data that has no backup at all.
+    pub missing: BTreeSet<String>,
+    /// One line about what would be lost first.
+    pub line: Text,
+}
+
+/// `None` if they lack nothing, or if the definitions have errors.
+pub fn shortfall(snapshot: &Snapshot) -> Option<BackupShortfall> {
     let model = model::load(snapshot).model?;
     let layout = BackupLayout::of(&model, snapshot);
-    if worst_gap(&layout).is_some_and(|worst| worst < BackupGap::CopiedToPath) {
-        return gap_line(&layout);
+    let is_missing =
+        |it: &&OwnedData| gap(&layout, it).is_some_and(|gap| gap < BackupGap::SameMachine);
+    let missing = layout.data.iter().filter(is_missing);
+    Some(BackupShortfall {
+        missing: missing.map(|it| it.name.clone()).collect(),
+        line: line(snapshot, &model, &layout)?,
+    })
+}
+
+fn line(snapshot: &Snapshot, model: &Model, layout: &BackupLayout) -> Option<Text> {
+    if worst_gap(layout).is_some_and(|worst| worst < BackupGap::CopiedToPath) {
+        return gap_line(layout);
     }
-    let Some(sources) = kit::sources(snapshot, &model, &layout) else {
+    let Some(sources) = kit::sources(snapshot, model, layout) else {
         return (!layout.data.is_empty()).then(|| Text::from(NOTHING_OFFSITE));
     };
     match sources.state() {
@@ -69,7 +87,7 @@ pub fn line(snapshot: &Snapshot) -> Option<Text> {
         KitState::OtherAgeKey => Some(Text::from(OTHER_AGE_KEY)),
         // The owner's computer seldom has the store's disk.
         KitState::Untested if !is_path(sources.address) => Some(Text::from(UNTESTED_KIT)),
-        KitState::Untested | KitState::Tested => gap_line(&layout),
+        KitState::Untested | KitState::Tested => gap_line(layout),
     }
 }
 

@@ -1,6 +1,6 @@
 //! `windlass backup enable`. It only adds, so it can be repeated, and never takes a store away.
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::secrets::SecretText;
@@ -9,13 +9,13 @@ use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::kit_record::KitState;
 use super::layout::{BACKUPS, BackupLayout, OFFSITE, STORE};
-use super::{coverage, kit, offsite, offsite_trial};
+use super::{coverage, kit, offsite, offsite_trial, store};
 use crate::BuiltInFiles;
 use crate::checkout::Checkout;
-use crate::remote_worker::{self, deploy_step};
+use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;
 use crate::setup::placement::add_components;
-use crate::setup::{risks, yaml_edit};
+use crate::setup::risks;
 
 pub struct BackupSetup {
     pub store: Option<NodeName>,
@@ -36,16 +36,12 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Resu
     let mut components = vec![BACKUPS.to_owned(), STORE.to_owned()];
     components.extend(args.offsite.as_ref().map(|_| OFFSITE.to_owned()));
     let mut notes = add_components(session, files, &mut change, components)?;
-    if let Some(name) = args.store.as_ref().or_else(|| best_store(&model, &before)) {
-        let node = model.nodes.get(name);
-        let node = node.with_context(|| format!("there is no node {name}"))?;
-        ensure!(!node.is_leaving(), "{name} is leaving the cluster");
-        change.edit(&node.file, |text| {
-            yaml_edit::append(text, &["roles"], STORE)
-        })?;
+    store::choose(session, &mut change, &model, &before, args.store.as_ref())?;
+    match before.stores.is_empty() {
+        true => notes.extend(store::begin(&mut change)?),
+        false => store::end_waiting(&mut change)?,
     }
     notes.extend(risks::accept_keys_in_swarm(&mut change)?);
-    include_repository(session, &mut change)?;
     set_offsite(session, &mut change, &before, args)?;
     // This completes a manual set-up. A missing password of a repository in use must not be replaced.
     change.make_secrets_and(session, |name| {
@@ -92,23 +88,6 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Resu
     Ok(())
 }
 
-/// A worker's node may have no other data, and so lack the component.
-fn include_repository(session: &Checkout, change: &mut RepoChange) -> Result<()> {
-    if !remote_worker::holds_repository(session.repo()) {
-        return Ok(());
-    }
-    let model = change.model()?;
-    let sources = BackupLayout::of(&model, change.snapshot()).sources;
-    for (name, node) in &model.nodes {
-        if node.has_role(remote_worker::ROLE) && !sources.contains(name) {
-            change.edit(&node.file, |text| {
-                yaml_edit::append(text, &["roles"], "backup")
-            })?;
-        }
-    }
-    Ok(())
-}
-
 fn set_offsite(
     session: &Checkout,
     change: &mut RepoChange,
@@ -136,24 +115,6 @@ fn set_offsite(
 
 pub(crate) fn has_data(model: &Model, snapshot: &Snapshot) -> bool {
     !BackupLayout::of(model, snapshot).data.is_empty()
-}
-
-/// The node that shares the least risk with the data; `None` if the cluster has a store.
-fn best_store<'m>(model: &'m Model, layout: &BackupLayout) -> Option<&'m NodeName> {
-    let staying = || model.in_order().filter(|(_, node)| !node.is_leaving());
-    if staying().any(|(_, node)| node.has_role(STORE)) {
-        return None;
-    }
-    let best = staying().min_by_key(|&(name, node)| {
-        let held = || layout.data.iter().filter(|it| it.nodes.contains(name));
-        (
-            held().filter(|it| it.nodes.len() == 1).count(),
-            node.has_role("swarm"),
-            held().count(),
-            node.has_role(model.cluster.edge.role.as_str()),
-        )
-    });
-    best.map(|(name, _)| name)
 }
 
 fn remarks(before: &BackupLayout, after: &BackupLayout) -> Vec<Text> {

@@ -108,7 +108,9 @@ impl FailoverSetup<'_> {
         for (role, nodes) in &self.roles.added {
             if !before.nodes.values().any(|node| node.has_role(role)) {
                 pins::add::add(self.session, self.files, change, vec![(*role).to_owned()])?;
-                if *role != roles::STORE {
+                if *role == roles::STORE {
+                    backup::store::begin(change)?;
+                } else {
                     choose_network(change, before, role)?
                         .context("failover needs a private network: see `windlass help mesh`")?;
                 }

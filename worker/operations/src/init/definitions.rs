@@ -31,6 +31,7 @@ pub(super) fn cluster(
         "# The cluster as a whole. `windlass help keys-cluster` explains every key.
 name: {name}
 domain: {domain}
+backups: with-first-data
 {pin}
 # `windlass node add` and `windlass node remove` maintain `networks` and `order`.
 networks:

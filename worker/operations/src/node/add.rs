@@ -14,7 +14,7 @@ use crate::setup::change::RepoChange;
 use crate::setup::enrol::{NewMachine, NodeChoices};
 use crate::setup::placement::keep_pinned;
 use crate::setup::{dns_records, owner_keys, risks, suitability, yaml_edit};
-use crate::{BuiltInFiles, drill};
+use crate::{BuiltInFiles, backup, drill};
 
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
@@ -66,6 +66,8 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &NodeAddition) -> Res
     let accepted = offer_roles(session, &mut change, &before, &node.name, args)?;
     node.notes.extend(accepted);
     node.notes.extend(keep_pinned(&mut change, &before)?);
+    node.notes
+        .extend(backup::first::bring(session, files, &mut change)?);
     node.notes.extend(risks::accept_keys_in_swarm(&mut change)?);
     change.make_secrets(session)?;
     change.verify(session)?;

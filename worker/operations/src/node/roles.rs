@@ -7,12 +7,12 @@ use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_report::report::message::{Level, Message, Text};
 
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;
 use crate::setup::placement::{add_components, keep_pinned};
 use crate::setup::{risks, yaml_edit};
+use crate::{BuiltInFiles, backup};
 
 pub fn add_with_components(
     session: &Checkout,
@@ -35,6 +35,7 @@ pub fn add_with_components(
         }
     }
     notes.extend(keep_pinned(&mut change, &before)?);
+    notes.extend(backup::first::bring(session, files, &mut change)?);
     notes.extend(risks::accept_keys_in_swarm(&mut change)?);
     change.make_secrets(session)?;
     change.verify(session)?;

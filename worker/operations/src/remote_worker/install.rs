@@ -20,7 +20,7 @@ use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::login::{Destination, Login};
 use crate::setup::risks;
-use crate::{BuiltInFiles, Exit, examples};
+use crate::{BuiltInFiles, Exit, backup, examples};
 
 struct Installation<'a> {
     session: &'a Checkout,
@@ -86,6 +86,9 @@ fn install(
     let former = public_keys::former_workers(&change, &hosts);
     let has_moved = !new.is_empty() || !former.is_empty();
     let authority = definitions::set_up_acme(&mut change, &model, args, &hosts, has_moved)?;
+    if !new.is_empty() && backup::store::include_workers(&mut change)? {
+        change.make_secrets(session)?;
+    }
     let risk = risks::accept_keys_in_swarm(&mut change)?;
     change.verify(session)?;
     change.refuse_uncommitted()?;

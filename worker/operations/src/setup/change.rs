@@ -64,7 +64,7 @@ impl RepoChange {
         }
     }
 
-    pub(super) fn before(&self) -> &Snapshot {
+    pub(crate) fn before(&self) -> &Snapshot {
         &self.before
     }
 

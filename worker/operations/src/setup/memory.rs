@@ -7,14 +7,14 @@ cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.stat 2>/dev/null |
 
 /// Firmware and kernel keep a part of each gigabyte that a provider sells.
 const USABLE_MIB_PER_GB: u64 = 850;
-const LARGE_SERVICES: [&str; 7] = [
+/// A backup store is none: it has no resident process, and its scratch server is small.
+const LARGE_SERVICES: [&str; 6] = [
     "swarm",
     "galera",
     "postgresql",
     "gluster",
     "rabbitmq",
     "monitor",
-    "backup-store",
 ];
 
 /// In MiB, from the output of [`SCRIPT`].
@@ -31,7 +31,7 @@ pub(crate) fn warning(node: &str, mib: u64, has_role: impl Fn(&str) -> bool) -> 
         .filter(|role| has_role(role))
         .count()
     {
-        0 if !has_role("windlass-worker") => return None,
+        0 if !has_role("windlass-worker") && !has_role("backup-store") => return None,
         0..=2 => 1,
         _ => 2,
     };
@@ -50,7 +50,8 @@ mod tests {
             (460, "edge wireguard", false),
             (460, "edge windlass-worker", true),
             (460, "swarm", true),
-            (960, "windlass-worker swarm galera", false),
+            (960, "windlass-worker swarm galera backup-store", false),
+            (460, "backup-store", true),
             (960, "swarm galera gluster", true),
             (960, "swarm galera postgresql", true),
             (1920, "swarm galera gluster", false),

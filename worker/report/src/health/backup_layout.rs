@@ -1,9 +1,11 @@
 //! Where a cluster's data and backups are, according to its definitions.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_model::model::stack::{Mount, Storage};
-use windlass_model::model::{Model, ModelStacksExt as _, is_system_path};
+use windlass_model::model::{DefinedExt as _, Model, ModelStacksExt as _, is_system_path};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::component::{self, Components, Folder};
 
@@ -67,6 +69,16 @@ impl BackupLayout {
             offsite,
         }
     }
+}
+
+/// The names of a new cluster's data that was defined manually, and so has brought no backups.
+pub(super) fn awaiting_backups(model: &Model, components: &Components) -> BTreeSet<String> {
+    if !model.cluster.further().awaits_backups() {
+        return BTreeSet::new();
+    }
+    let layout = BackupLayout::with_components(model, components);
+    let data = layout.data.into_iter().filter(|_| layout.stores.is_empty());
+    data.map(|it| it.name).collect()
 }
 
 /// A component's variable on a node. The cluster's value counts only if the node has the component.

@@ -20,7 +20,7 @@ use super::summary::value_summaries;
 use super::watch::WatchReading;
 use crate::report::alert::{Alert, AlertKey, AlertKind};
 use crate::report::members;
-use crate::report::message::{Level, Message, Text};
+use crate::report::message::{Level, Message, Step, Text};
 
 const MOST_ADVISED: usize = 4;
 
@@ -114,6 +114,7 @@ impl HealthReport {
             .into_iter()
             .filter_map(|(key, group)| group.diagnose(key, facts))
             .collect();
+        diagnoses.extend(missing_backups(&facts.topology.awaiting_backups));
         diagnoses.sort_by_key(|found| (found.progress.is_some(), !found.alert.urgent));
         let task = facts.observed.rolling_task();
         let remark = task.map(|task| Text::fill("The rolling task {} is in progress.", [task]));
@@ -141,6 +142,28 @@ impl HealthReport {
     pub fn into_alerts(self) -> Vec<Alert> {
         self.diagnoses.iter().map(Diagnosis::pending).collect()
     }
+}
+
+/// The one alert that follows from the definitions alone, and so has no items.
+fn missing_backups(data: &BTreeSet<String>) -> Option<Diagnosis> {
+    if data.is_empty() {
+        return None;
+    }
+    let headline = Text::from("There is no backup of ").join(Text::list(data, 3));
+    let message = Message::new(Level::Attention, headline.ended())
+        .about(Text::told(
+            "If this data needs none, delete `backups` from cluster.yaml.",
+        ))
+        .step(Step::new("Enable backups:").command("windlass backup enable"));
+    Some(Diagnosis {
+        alert: Alert::new(AlertKind::Watch.about("backups/missing"), message),
+        progress: None,
+        delay: AlertDelay::Short,
+        roots: BTreeSet::new(),
+        faults: BTreeSet::new(),
+        nodes: BTreeSet::new(),
+        recoveries: Vec::new(),
+    })
 }
 
 /// "web crashed" of "web crashed 3 times".

@@ -11,6 +11,7 @@ use windlass_model::model::names::HostName;
 use windlass_model::model::{Model, address_of, derive, published_address};
 use windlass_render::component::{Components, FolderExt as _};
 
+use super::backup_layout::awaiting_backups;
 use crate::report::site_health::SiteAnswer;
 
 /// The sites' hosts for which the cluster's own zones have addresses.
@@ -27,6 +28,8 @@ pub struct HealthTopology {
     pub(super) placement: BTreeMap<ComponentName, Vec<NodeName>>,
     /// Clustered services that need the majority of another, and none of their own.
     pub(super) elected: BTreeSet<ComponentName>,
+    /// The names of a new cluster's data that has no backups yet.
+    pub(super) awaiting_backups: BTreeSet<String>,
     /// Pairs of a component and one that it depends on.
     dependencies: BTreeSet<(ComponentName, ComponentName)>,
 }
@@ -59,6 +62,7 @@ impl HealthTopology {
         Self {
             order: model.in_order().map(|(name, _)| name.clone()).collect(),
             published: published_hosts(&model),
+            awaiting_backups: awaiting_backups(&model, components),
             model,
             logins,
             placement,

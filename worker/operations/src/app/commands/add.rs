@@ -23,7 +23,7 @@ use crate::app::source::stored;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::{placement, source_branch};
-use crate::{BuiltInFiles, remote_worker};
+use crate::{BuiltInFiles, backup, remote_worker};
 
 /// An application that is not committed yet.
 pub(crate) struct Addition<'a> {
@@ -113,6 +113,8 @@ fn derive_all<'a>(
     sharing::note_earlier_data(&mut draft)?;
     draft.notes.extend(copy.notes());
     derive::place(&mut draft, &difference)?;
+    let backups = backup::first::bring(draft.session, files, &mut draft.change)?;
+    draft.notes.extend(backups);
     let findings = findings(&draft, &known, source, &proposal)?;
     draft.change.make_secrets(draft.session)?;
     Ok(Addition {

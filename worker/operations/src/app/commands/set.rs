@@ -10,13 +10,13 @@ use windlass_report::report::message::{Level, Message, Text};
 use super::delivery::{AppEdit, existing};
 use super::former_servers::{self, NewDatabase};
 use super::summary;
-use crate::BuiltInFiles;
 use crate::app::derive::{self, Difference, StackDraft};
 use crate::app::description::AppDescription;
 use crate::app::options::{AddOptions, AppSettings, DatabaseOption};
 use crate::app::proposal::{self, AppProposal};
 use crate::app::source::given::AppSource;
 use crate::setup::placement;
+use crate::{BuiltInFiles, backup};
 
 pub fn run(edit: &AppEdit<'_>, files: &BuiltInFiles, settings: &AppSettings) -> Result<()> {
     let draft = edit.draft()?;
@@ -64,6 +64,8 @@ pub(crate) fn plan<'a>(
     };
     derive::apply(&mut draft, files, &difference)?;
     derive::place(&mut draft, &difference)?;
+    let backups = backup::first::bring(draft.session, files, &mut draft.change)?;
+    draft.notes.extend(backups);
     draft.change.make_secrets(draft.session)?;
     derive::verify_volumes(&draft, &difference, known)?;
     Ok(draft)
