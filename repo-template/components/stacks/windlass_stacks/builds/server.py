@@ -10,7 +10,7 @@ from ..diagnosis import data
 from ..errors import RetryLater, StepError
 from ..handover import memory
 from ..images import facts as image_facts, prefetch
-from ..keep import layer
+from ..keep import alerts, layer, saved
 from ..log_archive import search
 from ..log_archive.search_plan import Query
 from ..rendered import parse
@@ -51,6 +51,10 @@ def _answer(stream: BufferedRWPair) -> None:
             build_peers.write(stream, {"result": asdict(memory.measure(service))})
         case {"verb": "layer", "container": container}:
             build_peers.write(stream, {"result": layer.answer(container)})
+        case {"verb": "save", "service": service}:
+            build_peers.write(stream, {"result": saved.answer(service)})
+        case {"verb": "unsaved", "stack": stack}:
+            build_peers.write(stream, {"result": alerts.answer(stack)})
         case {"verb": "tables", "stack": stack}:
             build_peers.write(stream, {"result": {"has_tables": data.has_tables(stack)}})
         case {"verb": "usage", "stack": stack}:

@@ -99,7 +99,7 @@ def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
         for task in services.running(old)[-1:] if service.compose.logging else []:
             logs.keep(service, task, logs.read(service, task, tail=200), has_failed=False)
     finally:
-        tidy(service, update.name, stacks, is_released=has_switched and not is_rollback())
+        tidy(service, update.name, stacks, has_switched)
         if healthy_at or not first_release.was_never_healthy(service.stack, update.name):
             crashes.settle(update.name, service.stack, healthy_at)
 
@@ -114,18 +114,21 @@ def _judge(trial: Trial) -> None:
         print(f"after the rollback, {error}", flush=True)
 
 
-def tidy(service: Service, name: str, stacks: list[Stack], is_released: bool = False) -> None:
-    """Drains and removes the Swarm service on standby, if there is one. `is_released`: its successor has just taken over."""
+def tidy(service: Service, name: str, stacks: list[Stack], has_switched: bool = False) -> None:
+    """Drains and removes the Swarm service on standby, if there is one. `has_switched`: its successor has just taken over."""
     for spare in services.pair(name)[1:]:
         ports.steer()
         neighbours = address_plan.neighbours(service, stacks)
         has_closed_ports = _drain(service, spare, neighbours)
+        if has_switched:
+            # No guard precedes a rollback, and visitors may have written since the guard of a release.
+            services.save_data(spare)
         docker.call("DELETE", f"/services/{spare['ID']}")
         _forget_address(spare, neighbours)
         if service.kind != "published":
             # Another node may switch it next.
             standby.drop(name)
-        if not handover_plan.may_stop_later(service, is_released, has_closed_ports):
+        if not handover_plan.may_stop_later(service, has_switched and not is_rollback(), has_closed_ports):
             _await_stopped(spare["Spec"])
         if has_closed_ports:
             drain.reopen(service.tcp_ports)

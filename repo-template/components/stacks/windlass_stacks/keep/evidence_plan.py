@@ -5,7 +5,7 @@ A wrong refusal teaches the owner to accept without reading, so only good eviden
 
 import posixpath
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from enum import StrEnum, auto
 
@@ -32,8 +32,16 @@ SCRATCH_DATABASE = re.compile(r"celery-?beat|(^|[._-])cache([._-]|$)|^(cert9|key
 UPLOAD_FOLDER = re.compile(r"/(storage/app|storage|([^/]*[_-])?uploads?|uploaded_files|media(_?files)?|attachments)(?=/|$)", re.I)
 ASSET_FOLDER = re.compile(r"/([^/]*static[^/]*|assets|packs|dist|build|_next)/", re.IGNORECASE)
 CODE = re.compile(r"[.](py|rb|php|[cm]?js|ts|jar|class|dll|so|exs?|beam|go|pl|sh|sql|prisma)$")
-NO_UPLOAD = re.compile(r"^[.]|^index[.]html?$|[.](log([.].*)?|pid|lock|te?mp|cache|pyc|css|map|woff2?|ttf)$|-(wal|shm|journal)$")
+NO_UPLOAD = re.compile(
+    r"^[.]|^index[.]html?$|[.](log([.].*)?|pid|lock|te?mp|part|cache|pyc|css|map|woff2?|ttf)$|-(wal|shm|journal)$"
+)
 SYSTEM_FOLDERS = ("/", "/etc", "/usr", "/usr/local", "/var", "/var/lib")
+# Names of folders that programs choose, and visitors do not.
+COMMON_FOLDER = re.compile(
+    r"[.]?(app|attachments|config|data|databases?|db|files|home|instance|lib|media(_?files)?|mysql|opt|postgres(ql)?|private|public"
+    r"|sqlite|srv|static|storage|tmp|uploaded_files|(user[_-])?uploads?|var|wp-content|www)",
+    re.IGNORECASE,
+)
 
 
 class Evidence(StrEnum):
@@ -84,6 +92,16 @@ def of_database(path: str, working_folder: str, shipped: Iterable[str]) -> Findi
     # A compiled program has no ending.
     has_code = folder in SYSTEM_FOLDERS or any(is_within(working_folder, folder) or CODE.search(name) for name in others)
     return Finding(path, Evidence.FILE_AMONG_CODE) if has_code else Finding(folder, Evidence.DATABASE)
+
+
+def public_folder(finding: Finding, is_shipped: Callable[[str], bool]) -> str:
+    """The finding's folder, cut before the first name that a visitor may have chosen. `is_shipped`: the image has that path."""
+    known = ""
+    for name in filter(None, (posixpath.dirname(finding.path) if finding.is_file else finding.path).split("/")):
+        if not (COMMON_FOLDER.fullmatch(name) or is_shipped(f"{known}/{name}")):
+            return f"{known}/..."
+        known += f"/{name}"
+    return known or "/"
 
 
 def outermost(found: Collection[Finding]) -> list[Finding]:

@@ -26,7 +26,7 @@ from ..storage import consent
 from ..storage.plan import name_of
 from ..swarm import records, services
 from ..swarm.spec import HELD, KIND, STACK, is_stopped
-from . import guard as keep_guard, layer, plan as keep_plan
+from . import guard as keep_guard, layer, plan as keep_plan, saved
 from .evidence_plan import JOURNALS
 from .guard import Keeping
 from .plan import Copy, Keep, Source
@@ -142,6 +142,8 @@ def extract(is_spare: bool) -> None:
             if group[0].adds_to:
                 volume = move_folders.folder_of(group[0].adds_to)
                 require(*RSYNC, "--ignore-existing", "--fsync", f"{move.target.path}/", f"{volume}/")
+            for entry in group:
+                saved.forget(entry.container, entry.path)
             keeping = keep_guard.known()
             keep_guard.save(replace(keeping, pending=[entry for entry in keeping.pending if entry not in group]))
 

@@ -139,26 +139,38 @@ def has_database(volume: str) -> bool:
     return False
 
 
-def _layers(container: Json) -> list[str]:
+def layers_of(container: Json) -> list[str]:
     """The writable layer and then the image's; none with another storage driver than overlay2."""
     folders = (container.get("GraphDriver") or {}).get("Data") or {}
     return [folders["UpperDir"], *folders.get("LowerDir", "").split(":")] if "UpperDir" in folders else []
 
 
+def findings(container: Json) -> list[Finding]:
+    """`container` is Docker's description."""
+    created = datetime.fromisoformat(container["Created"]).timestamp()
+    layers = layers_of(container)
+    return search(layers, created, container["Config"]["WorkingDir"] or "/") if layers else []
+
+
+def public_folder(container: Json, finding: Finding) -> str:
+    def is_shipped(path: str) -> bool:
+        in_image = any(os.path.lexists(layer + path) for layer in layers_of(container)[1:])
+        return in_image or is_within(container["Config"]["WorkingDir"], path)
+
+    return evidence_plan.public_folder(finding, is_shipped)
+
+
 def answer(container_id: str) -> Json:
     """The container's findings, for this node or another."""
     container = docker.call("GET", f"/containers/{container_id}/json")
-    created = datetime.fromisoformat(container["Created"]).timestamp()
-    layers = _layers(container)
-    found = search(layers, created, container["Config"]["WorkingDir"] or "/") if layers else []
-    return {"findings": [asdict(finding) for finding in found], "is_searched": bool(layers)}
+    return {"findings": [asdict(finding) for finding in findings(container)], "is_searched": bool(layers_of(container))}
 
 
 def sizes(container_id: str, path: str, is_file: bool) -> Iterator[int]:
     """The bytes of each file that a copy of the path would have, at most."""
     container = docker.call("GET", f"/containers/{container_id}/json")
     folder, prefix = posixpath.split(path) if is_file else (path, "")
-    roots = [(layer, folder) for layer in _layers(container)]
+    roots = [(layer, folder) for layer in layers_of(container)]
     roots += [(mount["Source"], "/") for mount in container["Mounts"] if is_within(mount["Destination"], path)]
     for listing in (listing for root, start in roots for listing in _walk(root, start)):
         yield from (status.st_size for name in listing.files if name.startswith(prefix) and (status := listing.status(name)))

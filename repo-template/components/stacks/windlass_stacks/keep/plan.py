@@ -164,11 +164,14 @@ def is_possible(keep: Keep, sources: list[Source], deployed: list[Json], sharing
     return any(keep.target in (entry.target, entry.adds_to) for entry in copies([keep], sources, deployed, sharing))
 
 
-def refusal_of(source: Source, new: Json, is_spread: bool, is_movable: bool = False) -> Refusal:
-    """`is_spread`: the service may run on several nodes."""
-    stack, service = name_of(new)
+def key_of(stack: str, service: str, path: str, is_lasting: bool) -> str:
+    return f"{'layer' if is_lasting else 'unsaved'} {stack} {service} {path}"
+
+
+def edit_for(source: Source, new: Json, is_spread: bool) -> str:
+    """The change to the Compose file that makes room for the data. `is_spread`: the service may run on several nodes."""
+    service = name_of(new)[1]
     finding, point = source.finding, _mount_point(source, new)
-    problem = f"{service} would lose {SUBJECTS[finding.evidence].format(finding.path)}"
     folder = _free_folder(source) if finding.is_file else finding.path
     is_uploads = finding.evidence is Evidence.UPLOADS
     # Services can share their uploads, but not their databases.
@@ -178,14 +181,21 @@ def refusal_of(source: Source, new: Json, is_spread: bool, is_movable: bool = Fa
         edit += " with `x-shared: true`" if is_uploads and not point else f" and `x-node: {source.node}`"
     if finding.is_file:
         edit += f", make it open {folder}/{posixpath.basename(finding.path)}"
-    remedy = f"To keep the data, {edit}, push, and run `windlass run stacks move {stack}`"
+    return edit
+
+
+def refusal_of(source: Source, new: Json, is_spread: bool, is_movable: bool = False) -> Refusal:
+    stack, service = name_of(new)
+    finding, point = source.finding, _mount_point(source, new)
+    problem = f"{service} would lose {SUBJECTS[finding.evidence].format(finding.path)}"
+    remedy = f"To keep the data, {edit_for(source, new, is_spread)}, push, and run `windlass run stacks move {stack}`"
     if is_movable:
         remedy = f"The new volume at {point} does not have that data yet"
     # A mount shows that the owner wants the data after all, so an earlier consent does not cover it.
     is_lasting = not point and finding.evidence is not Evidence.UNNAMED_VOLUME
     return Refusal(
         (stack, name_of(source.spec)[0]),
-        f"{'layer' if is_lasting else 'unsaved'} {stack} {service} {finding.path}",
+        key_of(stack, service, finding.path, is_lasting),
         problem,
         remedy,
         is_movable=is_movable,
@@ -206,9 +216,13 @@ def refusal_of_held(spec: Json) -> Refusal:
 
 
 def held(spec: Json, containers: dict[str, str]) -> Json:
-    """Stops the containers, whose nodes are given by their ids. Scaling to zero would delete them."""
+    """`containers` has the nodes by the containers' ids."""
+    return placed_nowhere(spec | {"Labels": spec["Labels"] | {HELD: json.dumps(containers)}})
+
+
+def placed_nowhere(spec: Json) -> Json:
+    """Stops the containers. Scaling to zero would delete them."""
     spec = copy.deepcopy(spec)
-    spec["Labels"][HELD] = json.dumps(containers)
     placement = spec["TaskTemplate"].setdefault("Placement", {})
     placement["Constraints"] = [*placement.get("Constraints", []), NOWHERE]
     # Swarm would wait for the first replica's successor before it stops the second.

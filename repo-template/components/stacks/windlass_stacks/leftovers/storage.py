@@ -4,6 +4,7 @@ import json
 import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -13,6 +14,8 @@ from windlass_lib.leftovers import task
 from windlass_lib.leftovers.task import Leftover
 
 from ..definitions import load_all, node
+from ..errors import StepError
+from ..keep import saved, saved_plan
 from ..move import guard, plan as move_plan
 from ..move.plan import Location
 from ..storage.plan import is_within
@@ -20,7 +23,7 @@ from ..storage.volume_plan import DATA_FOLDERS
 from ..swarm import records
 from ..swarm.spec import NODE, swarm_mount
 from . import plan
-from .plan import RecordedMove, SwarmStorage
+from .plan import NO_SWARM, RecordedMove, SwarmStorage
 
 # The names of what moves and restores put beside a folder.
 BESIDE = re.compile(r".*\.(before-[0-9]{8}-[0-9]{6}|windlass-move)|\.windlass-.*")
@@ -97,6 +100,14 @@ def _beside(location: Location, path: Path, swarm: SwarmStorage | None, is_defin
             yield task.folder(other, plan.of_unfinished_copy(location, swarm))
         elif re.fullmatch(replaced, other.name):
             yield task.replaced_folder(other, path)
+
+
+def saved_data() -> Iterator[Leftover]:
+    for data in saved.copies():
+        verdict, folder = NO_SWARM, saved.folder_of(data)
+        with suppress(StepError):
+            verdict = saved_plan.of_leftover(data, saved.is_accepted(data))
+        yield Leftover(str(folder), verdict, partial(task.disk_use, folder), partial(saved.delete, data))
 
 
 def find() -> Iterator[Leftover]:

@@ -64,6 +64,7 @@ def pause(ids: list[str]) -> None:
         batch = [service for service in found if (service["Spec"]["Labels"][KIND] == "published") == is_published]
         for service in batch:
             if not _is_paused(service):
+                services.save_data(service)
                 services.apply(paused(service["Spec"]), service)
         for service in batch:
             await_stop(service)

@@ -1,6 +1,6 @@
 """Remembers which changes were refused, and which of them the owner has accepted."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from windlass_lib.docker import Json
 
@@ -22,7 +22,7 @@ def is_given(refusal: Refusal) -> bool:
 def use(refusal: Refusal) -> bool:
     """Whether the consent is given. A lasting one then stays until its stack is removed."""
     if (is_accepted := is_given(refusal)) and refusal.is_lasting:
-        records.put(LASTING, refusal.key, "yes", refusal.stacks[0])
+        _give_lasting(refusal)
     return is_accepted
 
 
@@ -47,21 +47,41 @@ def withdraw(keys: Iterable[str]) -> None:
         records.drop(ACCEPTED, records.name_of(REFUSED, key))
 
 
+def _of_stack(stack: str) -> list[Json]:
+    return [record for record in records.newest_first(REFUSED) if stack in record["Spec"]["Labels"][records.STACK].split()]
+
+
+def has_unanswered(stack: str) -> bool:
+    return any(not records.get(ACCEPTED, record["Spec"]["Name"]) for record in _of_stack(stack))
+
+
+def _give_lasting(refusal: Refusal) -> None:
+    records.put(LASTING, refusal.key, "yes", refusal.stacks[0])
+
+
 def _refused(stack: str, keepable: list[str]) -> list[Json]:
     """`keepable` are the keys for data that `move` would save. Accepting another change must not delete it."""
-    found = [record for record in records.newest_first(REFUSED) if stack in record["Spec"]["Labels"][records.STACK].split()]
+    found = _of_stack(stack)
     if not found:
         raise StepError(f"no change to {stack} has been refused. Roll it out first, and accept it after the refusal")
     names = {records.name_of(REFUSED, key) for key in keepable}
     return [record for record in found if record["Spec"]["Name"] not in names] or found
 
 
-def show(stack: str, keepable: list[str]) -> None:
-    for record in reversed(_refused(stack, keepable)):
+def show(stack: str, keepable: list[str], alerted: Sequence[Refusal] = ()) -> None:
+    """`alerted` is data outside volumes, which the owner can accept before any change is refused for it."""
+    for refusal in alerted:
+        print(f"{refusal.problem}, at every restart from now on.")
+    for record in [] if alerted else reversed(_refused(stack, keepable)):
         print(record["Spec"]["Labels"][records.VALUE])
 
 
-def give(stack: str, keepable: list[str]) -> None:
+def give(stack: str, keepable: list[str], alerted: Sequence[Refusal] = ()) -> None:
+    if alerted:
+        for refusal in alerted:
+            _give_lasting(refusal)
+        print("Accepted. These files no longer raise an alert, and are not saved.")
+        return
     for record in _refused(stack, keepable):
         records.put(ACCEPTED, record["Spec"]["Name"], "yes", stack)
     print("Accepted. To repeat a refused roll, run `windlass retry CLUSTER`, or without a worker `windlass roll --retry`.")

@@ -9,17 +9,19 @@ from windlass_lib.docker import DockerError, Json
 from windlass_lib.image_name import ImageName
 
 from .. import progress
+from ..builds import peers as build_peers
 from ..definitions import Service, node, short_image
 from ..diagnosis import examiner
-from ..errors import ContainerError, StepError
+from ..errors import ContainerError, RetryLater, StepError
 from ..handover import plan as handover_plan, standby
 from ..images import pulls
+from ..keep import plan as keep_plan, saved
 from ..roll import update_plan
 from ..roll.update_plan import Change
 from ..status import crashes, logs
 from . import check_plan, events, records, verdicts
 from .patience import Patience
-from .spec import NODE, container_of
+from .spec import DIGEST, KIND, NODE, SERVICE, STACK, container_of
 from .symptoms import Symptoms
 from .verdicts import Progress, Verdict
 
@@ -71,11 +73,52 @@ def apply(spec: Json, existing: Json | None) -> None:
 
 def stop(existing: Json) -> None:
     """Scales it to zero, and waits until its containers have ended, on whichever node."""
-    if "Replicated" not in existing["Spec"]["Mode"]:
+    save_data(existing)
+    if "Replicated" in existing["Spec"]["Mode"]:
+        _end_tasks(existing, existing["Spec"] | {"Mode": {"Replicated": {"Replicas": 0}}})
+
+
+def save_data(existing: Json) -> None:
+    """Comes before Swarm deletes the service's containers. If they have data outside volumes, it stops them and saves that."""
+    labels = existing["Spec"]["Labels"]
+    if labels.get(KIND) in ("job", "scheduled") or not any(reply.get("has_live_data") for reply in _save_ended(existing)):
         return
+    mode = docker.call("GET", f"/services/{existing['ID']}")["Spec"]["Mode"]
+    # Without its digest, it counts as stopped if this is interrupted.
+    unfinished = {key: value for key, value in labels.items() if key != DIGEST}
+    _end_tasks(existing, keep_plan.placed_nowhere(existing["Spec"] | {"Labels": unfinished, "Mode": mode}))
+    replies = _save_ended(existing)
+    if any(reply.get("has_live_data") for reply in replies):
+        raise StepError(f"{existing['Spec']['Name']} does not stop, so its data outside volumes cannot be saved")
+    if any(reply.get("has_copies") for reply in replies):
+        progress.step(
+            f"warning: {labels[STACK]}: {labels[SERVICE]} had data outside its volumes, which is saved in "
+            f"{saved.ROOT / labels[STACK]}. `windlass help unsaved-data` shows how to get it back"
+        )
+
+
+def _save_ended(existing: Json) -> list[Json]:
+    """The reply of each node that has had one of its containers."""
+    used = {task.get("NodeID") for task in docker.find("tasks", service=existing["ID"]) if verdicts.container_id(task)}
+    replies = []
+    for name in (name for member, name in ready_nodes().items() if member in used):
+        # An older release takes an unknown verb for a query about `images`.
+        message = {"verb": "save", "service": existing["ID"], "images": []}
+        try:
+            replies.append(
+                saved.answer(existing["ID"]) if name == node().name else build_peers.ask(name, message, progress.follow)
+            )
+        except RetryLater:
+            # A node that no longer has this component cannot answer, and has saved its data when it lost it.
+            if name in node().members:
+                raise
+    return replies
+
+
+def _end_tasks(existing: Json, spec: Json) -> None:
     began = time.monotonic()
     deadline = began + update_plan.grace_period(existing["Spec"]) + 30
-    _update(existing, existing["Spec"] | {"Mode": {"Replicated": {"Replicas": 0}}}, "")
+    _update(existing, spec, "")
     ready = ready_nodes()
     while time.monotonic() < deadline:
         found = docker.find("tasks", service=existing["ID"])
