@@ -59,4 +59,4 @@ class Guard(Tables):
             self.assertRaises(StepError, plan.choose, wanted, found)
 
     def test_a_used_copy_is_never_replaced(self) -> None:
-        self.assertEqual(plan.steps(USED, OLD, "vps1", may_replace=True), {"groups": [{"run": [{"retry": True}]}]})
+        self.assertEqual(plan.steps(USED, OLD, "vps1", plan.Request()), {"groups": [{"run": [{"retry": True}]}]})

@@ -379,8 +379,9 @@ tasks:
       stack: *stack
       from: { description: "The database to copy, if the container has several.", type: text, example: wiki }
       replace: { description: Replace the data in the cluster's database. It is kept under another name., type: boolean }
+      sort: { description: Whose sort order counts if the container's and the cluster's database differ., choice: [source, target] }
     input:
-      plan: exec windlass-stacks database-plan "$stack" --replace="$replace"
+      plan: exec windlass-stacks database-plan "$stack" --source="$from" --replace="$replace" --sort="$sort"
       run: exec windlass-stacks database-input "$stack" --source="$from"
     prepare: exec windlass-stacks database-step "$stack"
     confirm: The stack now stops, until its database is copied and the roll has started it again.

@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Brings existing data in: a stack's own PostgreSQL under write load, and dumps for both engines.
 
+ORDER="SELECT string_agg(w, ',' ORDER BY w) FROM unnest(ARRAY['B', 'a c', 'ab']) w"
+
 # refused TEXT COMMAND...
 refused() {
     local printed
@@ -56,11 +58,11 @@ in_container() {
     windlass run stacks exec "$wiki" db -- sh -c 'PGPASSWORD=$POSTGRES_PASSWORD psql -qAt -vON_ERROR_STOP=1 -U former postgres' <<<"$1"
 }
 
-move_wiki() { windlass run stacks move-database "$wiki" --yes; }
+move_wiki() { windlass run stacks move-database "$wiki" sort=source --yes; }
 
 move_interrupted() {
     local log=$OWNER/move.log
-    windlass run stacks move-database "$wiki" --yes >"$log" 2>&1 &
+    windlass run stacks move-database "$wiki" sort=source --yes >"$log" 2>&1 &
     timeout 300 sh -c "until grep -q 'stopping ${wiki}_db' $log; do sleep 0.1; done" || fail "$(cat "$log")"
     kill $!
     if wait $!; then fail 'the move was not interrupted'; fi
@@ -81,6 +83,8 @@ container_moved() {
 
     with_cluster
     refused 'lacks the data of db' deploy "Use the cluster's PostgreSQL"
+    refused "move-database $wiki sort=source" windlass run stacks move-database "$wiki" --yes
+    contains 'ab,a c,B' sql "$wiki" "$ORDER"
     progress 'a missing extension stops nothing'
     in_container 'CREATE EXTENSION dblink'
     refused 'Add dblink' move_wiki
@@ -94,6 +98,7 @@ container_moved() {
     move_interrupted
     move_wiki
     eventually 60 add_note moved
+    contains 'B,a c,ab' sql "$wiki" "$ORDER"
     rm "$writes.on"
     wait "$writer"
 

@@ -14,14 +14,15 @@ from windlass_lib.docker import DockerError
 from . import lock, ports, progress
 from .builds.server import serve as serve_images
 from .database import move as database_move
+from .database.plan import Request
 from .definitions import health_paths, load, load_all
 from .errors import RetryLater, StepError
 from .handover import addresses, drain, instances
 from .keep import keep, sharing
 from .log_archive import archive, search_plan, show as log_show
 from .move import move
-from .one_off import run as one_off
-from .roll import deploy, manual, new_machine, pauses
+from .one_off import run as one_off, writers
+from .roll import deploy, manual, new_machine, pauses, restored
 from .status import crashes, logs, queries, release, status, usage
 from .status.socket import serve as serve_status
 from .storage import consent
@@ -47,6 +48,12 @@ def _parser() -> argparse.ArgumentParser:
     verbs.add_parser("judge-release").add_argument("seconds", type=int, help="since the roll began")
     for verb in ("pause", "resume"):
         verbs.add_parser(verb).add_argument("ids", nargs="+", help="of Swarm services")
+    for verb in ("list-writers", "end-writers", "require-migrated"):
+        verbs.add_parser(verb).add_argument("stack")
+    for verb in ("list-migrations", "start-restored", "start-held"):
+        subparser = verbs.add_parser(verb)
+        subparser.add_argument("stack")
+        subparser.add_argument("moment", type=int, help="of the restored data, in seconds since 1970; 0 if it is unknown")
     of_service = ("logs", "exec", "run", "locate-run", "end-run", "restart", "stop", "job")
     of_stack = {
         verb: verbs.add_parser(verb)
@@ -74,7 +81,7 @@ def _parser() -> argparse.ArgumentParser:
     of_stack["job"].add_argument("--timer", action="store_true")
     for verb in ("database-plan", "database-input", "database-step"):
         subparser = verbs.add_parser(verb)
-        for name in ("stack", "--source", "--replace"):
+        for name in ("stack", "--source", "--replace", "--sort"):
             subparser.add_argument(name)
     return parser
 
@@ -137,7 +144,7 @@ def _run(arguments: argparse.Namespace) -> int:
         case "move-input" | "move-step":
             move.step(is_input=arguments.verb == "move-input")
         case "database-plan":
-            database_move.plan(arguments.stack, may_replace=arguments.replace == "true")
+            database_move.plan(arguments.stack, Request(arguments.source, arguments.replace == "true", arguments.sort))
         case "database-input" | "database-step":
             database_move.step(arguments.stack, arguments.source, is_input=arguments.verb == "database-input")
         case "moved":
@@ -152,6 +159,16 @@ def _run(arguments: argparse.Namespace) -> int:
             pauses.pause(arguments.ids)
         case "resume":
             pauses.resume(arguments.ids)
+        case "list-writers":
+            writers.describe(arguments.stack, print)
+        case "end-writers":
+            writers.end(arguments.stack, print)
+        case "list-migrations":
+            restored.preview(arguments.stack, arguments.moment)
+        case "start-restored" | "start-held":
+            restored.start(arguments.stack, arguments.moment, only_if_held=arguments.verb == "start-held")
+        case "require-migrated":
+            restored.require_migrated(arguments.stack)
         case "await-stack":
             pauses.await_stack(arguments.stack)
         case "await-edges":

@@ -13,6 +13,7 @@ from windlass_lib.sql.streams import Endpoint
 from ..definitions import Service, load
 from ..errors import NOT_HERE, StepError
 from ..handover import instances
+from ..one_off import relay
 from . import mariadb, plan as database_plan
 from .mariadb import MariaDb
 from .source import Source
@@ -27,8 +28,13 @@ class Server:
     service: Service
     details: Json
 
-    def enter(self, has_terminal: bool = False) -> tuple[str, ...]:
-        return "docker", "exec", "-it" if has_terminal else "-i", self.details["Id"]
+    def enter(self) -> tuple[str, ...]:
+        return "docker", "exec", "-i", self.details["Id"]
+
+    def enter_for_owner(self, has_terminal: bool = False) -> tuple[str, ...]:
+        """For a command whose output goes over the owner's link, which may be slow."""
+        prefix = ("docker", "exec", "-it") if has_terminal else (sys.executable, "-BPsm", relay.__name__)
+        return *prefix, self.details["Id"]
 
     def choose(self, wanted: str, present: list[str]) -> str:
         environment = dict(entry.partition("=")[::2] for entry in self.details["Config"]["Env"])
@@ -42,13 +48,18 @@ class Server:
         streams.relay(endpoint, "nsenter", f"--target={self.details['State']['Pid']}", "--net")
 
 
+def _become(command: list[str]) -> None:
+    os.execvp(command[0], command)
+
+
 def _use_postgres(verb: str, server: Server, wanted: str, options: list[str]) -> None:
     source = Source(server.enter(), server.service.server.data)
     source = replace(source, database=server.choose(wanted, source.databases()))
     match verb:
         case "sql":
-            os.execvp("docker", replace(source, enter=server.enter(sys.stdin.isatty())).command("psql", *options))
+            _become(replace(source, enter=server.enter_for_owner(sys.stdin.isatty())).command("psql", *options))
         case "dump":
+            source = replace(source, enter=server.enter_for_owner())
             streams.dump(source.database, source.command("pg_dump", *streams.PG_DUMP_OPTIONS))
         case "connect":
             server.relay("postgresql", source.database, run(*source.command("sh", "-c", POSTGRES_LOGIN)))
@@ -61,9 +72,10 @@ def _use_mariadb(verb: str, server: Server, wanted: str, options: list[str]) -> 
     database = server.choose(wanted, source.databases())
     match verb:
         case "sql":
-            interactive = MariaDb(server.enter(sys.stdin.isatty()))
-            os.execvp("docker", interactive.command(mariadb.CLIENT, f"--database={database}", *options))
+            interactive = MariaDb(server.enter_for_owner(sys.stdin.isatty()))
+            _become(interactive.command(mariadb.CLIENT, f"--database={database}", *options))
         case "dump":
+            source = MariaDb(server.enter_for_owner())
             streams.dump(database, source.command(mariadb.DUMP, *streams.MARIADB_DUMP_OPTIONS, "--", database))
         case "connect":
             server.relay("mariadb", database, run(*source.command(mariadb.LOGIN)))

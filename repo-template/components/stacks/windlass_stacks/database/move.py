@@ -21,7 +21,7 @@ from ..storage import consent, guard
 from ..storage.plan import name_of
 from ..swarm import jobs, services, spec, verdicts
 from . import guard as database_guard, plan as database_plan
-from .plan import DatabaseMove, Verb
+from .plan import DatabaseMove, Request, Verb
 from .source import Source, turn_away_writers
 
 
@@ -38,7 +38,7 @@ def _deployed(stack: str) -> list[Json]:
     return docker.find("services", label=f"{spec.STACK}={stack}")
 
 
-def plan(name: str, may_replace: bool) -> None:
+def plan(name: str, request: Request) -> None:
     move, stack = _known(name), load(name)
     if move.state is State.USED:
         tell(f"The data of {name} is already in the database {move.database}.")
@@ -53,7 +53,7 @@ def plan(name: str, may_replace: bool) -> None:
         consent.require([refusal for service in running for refusal in guard.unsaved(service, specs[service.name])])
         if len(stack.select(move.server)[0].nodes) > 1:
             raise StepError(f"give {move.server} an `x-node` first, in a commit of its own")
-    print(json.dumps(database_plan.steps(move, stack, node().name, may_replace)))
+    print(json.dumps(database_plan.steps(move, stack, node().name, request)))
 
 
 def step(stack: str, source: str, is_input: bool) -> None:
@@ -129,12 +129,11 @@ def _send(move: DatabaseMove, wanted: str, is_trial: bool) -> None:
         raise SystemExit(1)
     source, others = _source(move, wanted)
     print(size := source.size(), flush=True)
+    print(source.order_comment(), flush=True)
     if is_trial:
         tell(f"The database {source.database} of {move.server} ({size >> 20:,} MB) moves to the cluster's {move.database}.")
         for name in others:
             tell(f"The database {name} is NOT moved.")
-        if (collation := source.collation()).partition(".")[0] not in ("C", "POSIX"):
-            tell(f"It sorts text as {collation}. The cluster sorts by code point, unless its database has a `locale`.")
         source.dump("--schema-only")
         return
     with source.read_only() as holder:

@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 from dataclasses import dataclass, replace
 from enum import StrEnum, auto
 
@@ -31,6 +32,20 @@ class DatabaseMove:
     @property
     def key(self) -> str:
         return f"database {self.stack} {self.server} {self.database}"
+
+
+@dataclass(frozen=True)
+class Request:
+    """The arguments of the task."""
+
+    source: str = ""
+    may_replace: bool = False
+    sort: str = ""
+
+    def command(self, stack: str) -> str:
+        """For a refusal, which adds `sort`."""
+        arguments = [stack, *([f"from={self.source}"] if self.source else []), *(["replace=true"] if self.may_replace else [])]
+        return f"windlass run stacks move-database {shlex.join(arguments)}"
 
 
 class Verb(StrEnum):
@@ -136,14 +151,20 @@ def choose_for_client(wanted: str, present: list[str], environment: dict[str, st
     return candidates[0]
 
 
-def steps(move: DatabaseMove, stack: Stack, here: str, may_replace: bool) -> Json:
+def steps(move: DatabaseMove, stack: Stack, here: str, request: Request) -> Json:
     """In the form of `input.plan`. `stack` is the release that still has the server."""
 
     def step(verb: Verb, nodes: list[str], service: str = "") -> Json:
         return {"value": json.dumps({"verb": verb, "service": service}), "nodes": nodes, "on_each": verb is Verb.START}
 
     def copy(verb: Verb) -> Json:
-        order = {"database": move.database, "is_trial": verb is Verb.TRY_SCHEMA, "may_replace": may_replace or bool(move.run)}
+        order = {
+            "database": move.database,
+            "is_trial": verb is Verb.TRY_SCHEMA,
+            "may_replace": request.may_replace or bool(move.run),
+            "sort": request.sort,
+            "command": request.command(stack.name),
+        }
         return step(verb, server.nodes) | {"peer": {"component": "databases", "value": json.dumps(order)}}
 
     if move.state is State.USED:

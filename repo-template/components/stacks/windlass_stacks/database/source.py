@@ -97,8 +97,10 @@ class Source:
     def size(self) -> int:
         return int(self.sql("SELECT pg_database_size(current_database())"))
 
-    def collation(self) -> str:
-        return self.sql("SELECT datcollate FROM pg_database WHERE datname = current_database()")
+    def order_comment(self) -> str:
+        """Precedes the dump, whose locale can mislead: Alpine's images name en_US.utf8, and sort by code point."""
+        query = "SELECT 'B' < 'a'::text"
+        return "-- windlass: sorted by code point" if self.sql(query) == "t" else ""
 
     def dump(self, *options: str) -> None:
         """To standard output. Plain SQL, because an older pg_restore cannot read a newer archive."""
