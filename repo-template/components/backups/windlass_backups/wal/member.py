@@ -186,6 +186,8 @@ def _mark(request: Json) -> Mark:
             return replace(Mark.parse(last), time=server["time"])
     history = (DATA / f"pg_wal/{server['timeline']:08X}.history").read_text() if server["timeline"] > 1 else ""
     programs = [server["version"], *(module.name for module in wal_programs.modules(_major()))]
+    # A database that is created later may need a locale that the base backup lacks.
+    programs += sorted(locale.name for locale in wal_programs.LOCALES.iterdir())
     server |= {"forks": plan.parse_history(history), "programs": hashlib.sha256(" ".join(programs).encode()).hexdigest()}
     name = f"windlass-{uuid.uuid4().hex}"
     made = Mark.parse(server | json.loads(_sql(MARK, f"--set=name={name}")) | {"name": name})
