@@ -22,6 +22,7 @@ var_types:
 
 files:
   - { path: /usr/local/sbin/windlass-upgrade, source: windlass-upgrade, mode: "0755" }
+  - { path: /usr/local/lib/windlass-upgrade/containers.sh, source: containers.sh }
   - { path: /usr/local/lib/windlass-upgrade/pending.sh, source: pending.sh }
   - { path: /usr/local/lib/windlass-upgrade/postgresql.sh, source: postgresql.sh }
   - { path: /usr/local/lib/windlass-upgrade/release.sh, source: release.sh }

@@ -68,6 +68,7 @@ upgrade_release() { # FROM TO
         [ "$(codename)" = "$1" ] || die "the node runs $(codename), not $1"
         [ -z "$(apt-mark showhold)" ] || die "packages are on hold: $(apt-mark showhold | xargs)"
         refuse_gluster_pool
+        refuse_losing_data
         switch_sources "$1" "$2"
         if ! download_release "${further[@]}"; then
             tar -xPf "$state/sources.tar"
