@@ -994,12 +994,14 @@ suites:
     image: stack
     tests:
       - "windlass-tests::e2e applications::data::a_resync_keeps_files_and_volumes"
+      - "windlass-tests::e2e applications::data::data_outside_volumes_outlasts_upgrades_and_removals"
       - "windlass-tests::e2e applications::data::only_a_lasting_fault_of_an_image_fails_its_roll"
       - "windlass-tests::e2e applications::data::storage_is_left_only_with_consent"
     inputs:
       - repo-template/components/gluster/
       - repo-template/components/stacks/
       - repo-template/components/swarm/
+      - repo-template/components/upgrades/
       - tests/lab/images/
       - tests/tests/applications/data
 

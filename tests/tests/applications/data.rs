@@ -58,6 +58,12 @@ fn a_resync_keeps_files_and_volumes() -> Result<()> {
     run("resync", &["vps1", "vps2", "vps3"])
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn data_outside_volumes_outlasts_upgrades_and_removals() -> Result<()> {
+    run("unsaved", &["vps1", "vps2"])
+}
+
 fn run_with_worker(script: &str, names: &[&str]) -> Result<()> {
     let lab = stack_lab(names)?;
     // nspawn covers /proc/kmsg, which keeps the checks' sandbox from starting.

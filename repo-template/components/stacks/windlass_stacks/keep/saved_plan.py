@@ -1,6 +1,6 @@
 """Describes data outside volumes, in a running container or saved from one, and words its alerts. No I/O."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
 
 from windlass_lib.docker import Json
@@ -70,7 +70,7 @@ class Data:
 
 def parse(stored: Json) -> Data:
     finding = Finding(stored["finding"]["path"], Evidence(stored["finding"]["evidence"]))
-    return Data(**stored | {"finding": finding, "stage": Stage(stored["stage"])})
+    return replace(Data(**stored), finding=finding, stage=Stage(stored["stage"]))
 
 
 def surplus(copies: list[Data]) -> list[Data]:

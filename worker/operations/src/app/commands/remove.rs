@@ -28,6 +28,7 @@ pub fn run(edit: &AppEdit<'_>, yes: bool) -> Result<()> {
         .ended();
     let message = Message::new(Level::Fine, headline)
         .about("Its named volumes, data folders, databases and secrets stay.")
+        .about("Databases and uploads outside volumes are saved on their nodes.")
         .option(Step::new("Bring it back:").command(git_in(edit.session.repo(), "revert HEAD")));
     edit.deliver(
         change,
