@@ -74,6 +74,8 @@ class Node:
     reserves: dict[str, int] = field(default_factory=dict)
     # The nodes that have the shared folder.
     sharing: list[str] = field(default_factory=list)
+    # The component backups restores the stacks in a rebuild, and then starts them.
+    has_restorer: bool = False
 
 
 @dataclass(frozen=True)

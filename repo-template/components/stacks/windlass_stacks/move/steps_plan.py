@@ -37,6 +37,8 @@ class Verb(StrEnum):
     EXTRACT = auto()
     EXTRACT_SPARE = auto()
     RELEASE = auto()
+    # Lists the runs and jobs that FREEZE ends.
+    LIST_WRITERS = auto()
     FREEZE = auto()
     PLACE = auto()
     # Starts the deployed release on the copies, if it can reach them.
@@ -193,6 +195,7 @@ def steps(work: Work) -> Json:
     # Stacks that already run on their shared copies wait for this one.
     details = {"announced": work.stacks} if work.goal is Goal.SHARE else {}
     live = _live(work, due, **details) + [_step(Verb.MEASURE_CONTAINERS, [name]) for name in work.keeping or []]
+    live += [_step(Verb.LIST_WRITERS, [work.here], moves=due)] if due else []
     live = [step | {"on_failure": "Nothing was stopped. Repeating the command continues the copy."} for step in live]
     run = _out_of_containers(work) + _final(work, due, is_return=work.goal is Goal.RETURN)
     keys = [move.key for move in work.moves]

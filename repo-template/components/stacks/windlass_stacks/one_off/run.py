@@ -79,6 +79,8 @@ def _create(service: Service, name: str, request: Request) -> None:
     image = docker.call("GET", f"/images/{ImageName.parse(spec.container_of(update.wanted)['Image']).stored}/json")
     body = run_plan.body(service, update.wanted, image["Config"], _write_files(service, name), request)
     docker.call("POST", "/containers/create", {"name": name}, body)
+    # A restore that began during the pull has not seen this container.
+    _require_settled(service.stack)
     for network in service.compose.networks[1:]:
         docker.call("POST", f"/networks/{network.name}/connect", body={"Container": name})
 
@@ -107,7 +109,7 @@ def end(stack: str, run_id: str) -> int:
     name = containers.name_of(stack, run_id)
     if not docker.inspect(f"/containers/{name}/json"):
         raise RetryLater(f"{stack} has no run {run_id} on {node().name}")
-    docker.call("POST", f"/containers/{name}/stop", {"t": 10})
+    docker.call("POST", f"/containers/{name}/stop", {"t": containers.GRACE})
     archive.catch_up()
     print(f"The run {run_id} has ended.")
     return 0

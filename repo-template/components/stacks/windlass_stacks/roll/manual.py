@@ -71,8 +71,9 @@ def migrate(stack_name: str) -> None:
     with lock.exclusive():
         ready = services.ready_nodes().values()
         for service in (service for stack in new_machine.built([load(stack_name)]) for service in stack.services):
-            is_ours = roll_plan.migrates_here(service, node().name, ready)
-            if is_ours and updates.is_finished_job(update := updates.plan(service)):
+            if not roll_plan.migrates_here(service, node().name, ready):
+                continue
+            if updates.is_finished_job(update := updates.plan(service)) or job_history.why_unmigrated(service):
                 if service.is_stopped:
                     job_history.forget_finish(service, update.wanted)
                     print(f"{service.name} is stopped, and runs when {stack_name} is next started")

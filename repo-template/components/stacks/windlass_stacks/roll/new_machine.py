@@ -4,6 +4,8 @@ import json
 import os
 from pathlib import Path
 
+from windlass_lib import docker
+
 from ..builds import builds
 from ..builds.plan import PREFIX
 from ..definitions import REBUILDING, Stack, is_rollback, node
@@ -11,6 +13,8 @@ from ..errors import StepError
 from ..swarm import records, spec
 
 UNBUILT = "unbuilt"
+# The record of a stack that a rebuild creates, and its values before and after the stack's data is back.
+REBUILT, HELD, RELEASED = "rebuilt", "held", "released"
 # The digest of the stacks, once they lack only data.
 DEPLOYED = Path("/run/windlass-stacks.deployed")
 
@@ -46,6 +50,29 @@ def built(stacks: list[Stack]) -> list[Stack]:
     return [stack for stack in stacks if not _build_failure(stack)]
 
 
+def is_held(stack: str) -> bool:
+    """Whether its services are created paused, so that no visitor reaches an empty application or its installer."""
+    if not REBUILDING.exists() or not node().has_restorer:
+        return False
+    if state := records.get(REBUILT, stack):
+        return state == HELD
+    # The mark ends with `true` once the restore is over. A stack with services is in a swarm that has survived.
+    if REBUILDING.read_text().split()[-1:] == ["true"] or docker.find("services", label=f"{spec.STACK}={stack}"):
+        return False
+    records.put(REBUILT, stack, HELD, stack)
+    return True
+
+
+def was_held(stack: str) -> bool:
+    return records.get(REBUILT, stack) == HELD
+
+
+def release(stack: str) -> None:
+    """Its data is back, so what is deployed from now on starts at once."""
+    if REBUILDING.exists() or was_held(stack):
+        records.put(REBUILT, stack, RELEASED, stack)
+
+
 def require_started(stacks: list[Stack]) -> None:
     """After a deferred deployment. The gates would take minutes to fail, and could not say why."""
     for stack in stacks:
@@ -68,6 +95,8 @@ def _digest(stacks: list[Stack]) -> str:
 
 def _require_data(stacks: list[Stack]) -> None:
     here = node().name
+    if held := [stack.name for stack in stacks if is_held(stack.name)]:
+        raise StepError(f"the rebuild starts {', '.join(held)} once the data is restored. If it has ended, repeat its command")
     for stack in stacks:
         mounts = [mount for service in stack.active if service.may_run_here for mount in service.local_data]
         if mounts and not os.path.exists(spec.data_marker(stack.name)):

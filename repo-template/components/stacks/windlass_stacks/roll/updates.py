@@ -20,7 +20,7 @@ from ..move import guard as move_guard
 from ..storage import plan as storage_plan, volume_plan
 from ..storage.plan import name_of
 from ..swarm import jobs, records, references, services, spec, verdicts
-from . import plan as roll_plan, update_plan
+from . import new_machine, pauses, plan as roll_plan, update_plan
 from .update_plan import Method, Update
 
 # PostgreSQL sends nothing first, but answers this with one byte.
@@ -117,6 +117,8 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
         for stray in strays(stacks):
             if volume_plan.are_rivals(stray["Spec"], update.wanted):
                 services.remove(stray)
+    if new_machine.is_held(service.stack):
+        return _create_paused(update)
     method = update_plan.method(service, node().name)
     if method is Method.RUN_ONCE:
         handover.await_removed(stacks)
@@ -142,6 +144,13 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
             # Its node probes it in its turn.
             return
     _finish(update)
+
+
+def _create_paused(update: Update) -> None:
+    """The restore starts the services, and runs the jobs."""
+    if update.service.kind != "job":
+        progress.step(f"{update.service.stack}: {update.service.name} waits for the restore")
+        services.apply(pauses.paused(update.wanted), update.existing)
 
 
 def _finish(update: Update) -> None:

@@ -8,6 +8,7 @@ from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
 from ..definitions import Service, Stack, node, version_of
+from ..errors import StepError
 from ..handover import instances
 from ..move import activity
 from ..swarm import jobs, records, services, verdicts
@@ -61,6 +62,9 @@ def judge(stack: Stack, only_local: bool, is_changing: bool) -> tuple[int, str]:
                 problems.append(replace(problem, summary=f"{name} {problem.summary}", detail=detail))
         if not problems and not updating and not only_local:
             problems = activity.unfinished(stack.name)
+            # Without quorum the record cannot be read, which is no fault of this node's services.
+            with suppress(StepError):
+                problems += jobs.unmigrated(stack)
         if not problems and any(service.is_stopped and not instances.containers(service) for service in main):
             version = STOPPED
         elif not problems and not updating and _runs_only_elsewhere(stack):
@@ -110,9 +114,15 @@ def _crashes(service: Service) -> Problem | None:
     return Problem(crash_plan.describe(found), detail, is_lasting=crash_plan.is_lasting(found, time.time()))
 
 
+def _fails_check(container: Json) -> bool:
+    """After the pause of a backup, Docker calls a container unhealthy until its next check."""
+    details = docker.inspect(f"/containers/{container['Id']}/json") if "(unhealthy)" in container["Status"] else None
+    return bool(details and details["State"]["Health"]["FailingStreak"])
+
+
 def _problem(service: Service) -> Problem | None:
     if service.kind == "published" and (found := instances.containers(service)):
-        return health.probe(service) or (Problem(health.FAILS) if "(unhealthy)" in found[0]["Status"] else None)
+        return health.probe(service) or (Problem(health.FAILS) if _fails_check(found[0]) else None)
     existing = services.deployed(service.swarm_name(node().name))
     if not existing:
         return Problem("is not deployed")

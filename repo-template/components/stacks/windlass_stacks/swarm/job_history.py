@@ -1,6 +1,7 @@
 """Keeps in the swarm which versions of a job have run. `job_history_plan` decides what follows from that."""
 
 import json
+import time
 
 from windlass_lib.docker import Json
 
@@ -10,6 +11,8 @@ from .job_history_plan import History
 from .spec import DIGEST, container_of
 
 RECORD = "job-history"
+# Why a job has not run since its data was restored.
+UNMIGRATED = "unmigrated"
 
 
 def _version(job: Service, spec: Json) -> str:
@@ -29,13 +32,18 @@ def is_superseded(job: Service, spec: Json) -> bool:
 
 
 def record_start(job: Service, spec: Json) -> None:
-    _save(job, plan.after_run(_load(job), _version(job, spec), has_finished=False))
+    _save(job, plan.after_run(_load(job), _version(job, spec), plan.UNFINISHED))
 
 
 def record_finish(job: Service, spec: Json) -> None:
-    version = _version(job, spec)
-    _save(job, plan.after_run(_load(job), version, has_finished=True))
-    records.put("job", spec["Labels"][DIGEST], version, job.stack)
+    _save(job, plan.after_run(_load(job), _version(job, spec), int(time.time())))
+    record_attempt(job, spec)
+    mark_migrated(job)
+
+
+def record_attempt(job: Service, spec: Json) -> None:
+    """No roll runs this definition of the job again."""
+    records.put("job", spec["Labels"][DIGEST], _version(job, spec), job.stack)
 
 
 def record_earlier_run(job: Service, spec: Json) -> None:
@@ -43,18 +51,36 @@ def record_earlier_run(job: Service, spec: Json) -> None:
     _save(job, plan.with_earlier_run(_load(job), _version(job, spec)))
 
 
-def forget_newer(job: Service, spec: Json) -> None:
-    """Restored data may lack what newer versions did, so they must run again when they return."""
+def was_superseded_at(job: Service, spec: Json, moment: int) -> bool:
+    version = _version(job, spec)
+    return plan.is_superseded(plan.as_of(_load(job), version, moment), version)
+
+
+def rewind(job: Service, spec: Json, moment: int = 0) -> None:
+    """Data of that moment lacks what newer versions did since, so they must run again when they return."""
     history = _load(job)
-    newer = plan.newer_versions(history, _version(job, spec))
+    earlier = plan.as_of(history, _version(job, spec), moment)
+    newer = history.keys() - earlier.keys()
     for record in records.newest_first("job"):
         labels = record["Spec"]["Labels"]
         if labels[records.STACK] == job.stack and labels[records.VALUE] in newer:
             records.forget(record)
-    _save(job, {version: has_finished for version, has_finished in history.items() if version not in newer})
+    _save(job, earlier)
 
 
 def forget_finish(job: Service, spec: Json) -> None:
     """The job then runs at its next deployment, although its definition stays."""
-    forget_newer(job, spec)
+    rewind(job, spec)
     records.drop("job", spec["Labels"][DIGEST])
+
+
+def mark_unmigrated(job: Service, reason: str) -> None:
+    records.put(UNMIGRATED, f"{job.stack} {job.name}", reason, job.stack)
+
+
+def mark_migrated(job: Service) -> None:
+    records.drop(UNMIGRATED, f"{job.stack} {job.name}")
+
+
+def why_unmigrated(job: Service) -> str | None:
+    return records.get(UNMIGRATED, f"{job.stack} {job.name}")

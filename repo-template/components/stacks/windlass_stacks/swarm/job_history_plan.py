@@ -4,8 +4,10 @@ import re
 
 from ..definitions import Service
 
-# The versions of a job in the order of their first start, each with whether it has ever finished.
-History = dict[str, bool]
+# The versions of a job in the order of their first start, each with the time of its first finish.
+History = dict[str, int]
+# In place of a time. Earlier releases stored only these two, as `false` and `true`.
+UNFINISHED, UNDATED = 0, 1
 LONGEST_HISTORY = 50
 # The variables that say which database a job changes.
 SERVERS = "DATABASE|DATASOURCE|DB|FLYWAY|JDBC|MARIADB|MONGO|MONGODB|MYSQL|PG|POSTGRES|POSTGRESQL|SQL|SQLITE"
@@ -36,14 +38,24 @@ def newer_versions(history: History, version: str) -> list[str]:
 
 def is_superseded(history: History, version: str) -> bool:
     """A version that never finished still has work to do. A newer one that failed may have changed half of the schema."""
-    return history.get(version, False) and bool(newer_versions(history, version))
+    return bool(history.get(version) and newer_versions(history, version))
 
 
-def after_run(history: History, version: str, has_finished: bool) -> History:
-    extended = history | {version: has_finished or history.get(version, False)}
+def after_run(history: History, version: str, finished: int) -> History:
+    known = history.get(version, UNFINISHED)
+    extended = history | {version: known if known > UNDATED else finished or known}
     return dict(list(extended.items())[-LONGEST_HISTORY:])
+
+
+def as_of(history: History, version: str, moment: int) -> History:
+    """For data that is restored to that moment. Older versions stay, because the running one does their work too."""
+    newer = newer_versions(history, version)
+    # The data has the work of each version before the last one that had finished.
+    count = max((index + 1 for index, other in enumerate(newer) if UNDATED < history[other] < moment), default=0)
+    kept = {other: finished for other, finished in history.items() if other not in newer[count:]}
+    return {other: UNDATED if finished >= max(moment, UNDATED) else finished for other, finished in kept.items()}
 
 
 def with_earlier_run(history: History, version: str) -> History:
     """Adds a version that finished before the history began."""
-    return history if version in history or len(history) >= LONGEST_HISTORY else {version: True} | history
+    return history if version in history or len(history) >= LONGEST_HISTORY else {version: UNDATED} | history

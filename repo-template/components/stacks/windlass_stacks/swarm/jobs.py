@@ -8,7 +8,7 @@ from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
 from .. import progress
-from ..definitions import Service, node
+from ..definitions import Service, Stack, node
 from ..errors import RetryLater, StepError
 from ..roll import update_plan
 from ..roll.update_plan import SLOT
@@ -84,7 +84,7 @@ def run_once(service: Service, spec: Json, *, again: bool = False) -> None:
     if not error:
         job_history.record_finish(service, spec)
         if again:
-            job_history.forget_newer(service, spec)
+            job_history.rewind(service, spec)
         logs.keep(service, task, logs.read(service, task), has_failed=False)
     # Swarm could run it again when a node is replaced.
     docker.remove_unused(f"/services/{spec['Name']}")
@@ -168,6 +168,13 @@ def problem(service: Service, existing: Json) -> Problem | None:
     result = last_result(existing)
     detail = f"at {result['time']} UTC: {result['error']}"
     return Problem(result.get("summary", "failed"), detail, result.get("node", "")) if result["error"] else None
+
+
+def unmigrated(stack: Stack) -> list[Problem]:
+    """The jobs of this node that have not run since a restore. Health paths rarely notice an outdated schema."""
+    advice = f"`windlass run stacks migrate {stack.name}` runs it"
+    reasons = {job.name: job_history.why_unmigrated(job) for job in stack.active if job.kind == "job" and job.may_run_here}
+    return [Problem(f"the job {name} has not migrated the restored data; {advice}", why) for name, why in reasons.items() if why]
 
 
 def last_result(existing: Json) -> Json:
