@@ -257,7 +257,7 @@ fn going_back(owner: &mut Owner) -> Result<()> {
     owner.browser.until("#steps-vps1", "gate failed")?;
     owner
         .browser
-        .until("#steps-homelab", "runs its old release again")?;
+        .until("#steps-homelab", "has its previous files again")?;
     owner.look("roll-back")?;
     owner.lab.node("vps1").sh("rm /root/unwell")?;
     owner.browser.press("Retry…")?;
@@ -315,7 +315,7 @@ fn taken_back(owner: &mut Owner) -> Result<()> {
     owner.browser.until("h1", turn)?;
     owner
         .browser
-        .until("#state-vps1", "its old release again")?;
+        .until("#state-vps1", "its previous files again")?;
     owner.look("now-taking-back")?;
     owner.lab.node("homelab").sh("rm /root/wait")?;
     owner

@@ -251,9 +251,9 @@ fn members_go_back_one_at_a_time_or_not_at_all() -> Result<()> {
     cluster.replace(CLUB, "motto: hello", "motto: hi")?;
     let back = roll(&cluster, "Say hi")?.ended(1);
     let at = |words| back.err.find(words);
-    assert!(at("vps2  runs its previous release").is_some(), "{back}");
+    assert!(at("vps2  has its previous files again").is_some(), "{back}");
     assert!(
-        at("vps2  runs its previous release") < at("vps1  runs its previous release"),
+        at("vps2  has its previous files again") < at("vps1  has its previous files again"),
         "{back}"
     );
     back.names(&["Rolled back", "the motto is liked"]);

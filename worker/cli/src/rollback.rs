@@ -192,5 +192,5 @@ async fn take_turns_back(
             session.output.note(&format!("{node} rolled back"));
         }
     }
-    back.outcome()
+    back.outcome().await
 }

@@ -62,7 +62,7 @@ impl BeforeRollback<'_> {
     /// Whether the history has this outcome already, or there is none.
     pub(super) fn knows(&self, taken: &TakenCommit, outcome: &Outcome) -> bool {
         match outcome {
-            Outcome::TakenBack { nodes } if nodes.is_empty() => true,
+            Outcome::TakenBack { nodes, .. } if nodes.is_empty() => true,
             _ => taken.earlier.is_some() && self.last_rollback().is_some(),
         }
     }

@@ -98,6 +98,14 @@ impl NodeState {
         self.current.as_ref()?.component(name)
     }
 
+    /// The components whose actions are deferred. A clustered service's marks only ask for its member to be started.
+    pub fn deferred_components(&self) -> impl Iterator<Item = &ComponentName> {
+        let marked = self.components.iter().filter(|(_, it)| !it.due.is_empty());
+        marked
+            .map(|(name, _)| name)
+            .filter(|name| self.component(name).is_some_and(|it| it.members.is_none()))
+    }
+
     /// The fence of the turn that it confirmed last; `None` after that turn was rolled back.
     pub(crate) fn confirmed_fence(&self) -> Option<u64> {
         let attempt = self.standing.as_ref().or(self.attempt.as_ref())?;

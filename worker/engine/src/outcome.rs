@@ -27,6 +27,9 @@ pub enum Outcome {
         nodes: Vec<NodeName>,
         /** Nodes that were done before the failure and keep the new release (`on_failure: stop`). */
         kept: Vec<NodeName>,
+        /** Those of `nodes` that have their previous files, but have not applied them yet. */
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        deferred: Vec<NodeName>,
     },
     /// It ended before all nodes had their turns, because another roll goes on from there.
     Overtaken {
@@ -41,6 +44,9 @@ pub enum Outcome {
     TakenBack {
         /** Hold what they held before their turns. */
         nodes: Vec<NodeName>,
+        /** Those of `nodes` that have their previous files, but have not applied them yet. */
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        deferred: Vec<NodeName>,
     },
     /// Nothing was touched.
     Refused { findings: Findings },
@@ -241,10 +247,11 @@ impl RollFailure {
 }
 
 impl Outcome {
-    /// 0: done, or nothing to do. 1: findings, rolled back or overtaken. 3: stuck. 2 is a usage
-    /// error, which no outcome is.
+    /// 0: done, or nothing to do. 1: findings, rolled back, overtaken, or an unfinished manual
+    /// rollback. 3: stuck. 2 is a usage error, which no outcome is.
     pub fn exit_code(&self) -> u8 {
         match self {
+            Self::TakenBack { deferred, .. } if !deferred.is_empty() => 1,
             Self::Unchanged { .. } | Self::RolledOut { .. } | Self::TakenBack { .. } => 0,
             Self::RolledBack { .. } | Self::Overtaken { .. } | Self::Refused { .. } => 1,
             Self::Stuck { .. } => 3,
@@ -261,6 +268,18 @@ impl Outcome {
             | Self::Overtaken { .. }
             | Self::TakenBack { .. }
             | Self::Refused { .. } => None,
+        }
+    }
+
+    /// The nodes on which a rollback has not finished, so that they can still run the new release.
+    pub fn deferred(&self) -> &[NodeName] {
+        match self {
+            Self::RolledBack { deferred, .. } | Self::TakenBack { deferred, .. } => deferred,
+            Self::Unchanged { .. }
+            | Self::RolledOut { .. }
+            | Self::Overtaken { .. }
+            | Self::Refused { .. }
+            | Self::Stuck { .. } => &[],
         }
     }
 

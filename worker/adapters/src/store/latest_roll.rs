@@ -77,7 +77,7 @@ fn latest(reports: &[Report]) -> Option<LatestRoll> {
     let (at, report, mut standing) =
         numbered.find_map(|(at, report)| Some((at, report, left_on(report)?)))?;
     for later in reports.iter().take(at) {
-        if let Outcome::TakenBack { nodes } = &later.outcome {
+        if let Outcome::TakenBack { nodes, .. } = &later.outcome {
             standing.retain(|node| !nodes.contains(node));
         }
     }

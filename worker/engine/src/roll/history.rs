@@ -76,7 +76,7 @@ fn first_word(line: &[u8]) -> Option<&[u8]> {
 /// Whether the outcome speaks against the commit's content, and so against every commit that keeps it.
 pub fn is_rejection(outcome: &Outcome) -> bool {
     outcome.quarantines()
-        || matches!(outcome, Outcome::TakenBack { nodes } if !nodes.is_empty())
+        || matches!(outcome, Outcome::TakenBack { nodes, .. } if !nodes.is_empty())
         || !reported(outcome).is_empty()
 }
 

@@ -31,6 +31,7 @@ pub(super) fn outcome(plan: &Plan, state: &RollState) -> Outcome {
             failure: failure.clone(),
             nodes: touched(state, |node| node.phase == TurnPhase::Back),
             kept: touched(state, |node| node.phase == TurnPhase::Confirmed),
+            deferred: Vec::new(),
         },
         (None, Some(newer)) if !left.is_empty() => Outcome::Overtaken {
             by: newer.clone(),

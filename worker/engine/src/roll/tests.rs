@@ -225,6 +225,7 @@ fn the_node_that_fails_goes_back_first_and_then_the_others() {
                 failure,
                 nodes,
                 kept,
+                ..
             }),
         ] => {
             assert_eq!((failure.node.as_str(), failure.what.as_str()), ("b", "up"));

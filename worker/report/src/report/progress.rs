@@ -34,7 +34,7 @@ pub fn finished<'a>(
         RollEvent::Done {
             act: TurnAction::Rollback,
             ..
-        } => Text::from("runs its previous release"),
+        } => Text::from("has its previous files again"),
         RollEvent::Learned {
             fate: AttemptStatus::WentBack { reason },
             ..
@@ -236,7 +236,7 @@ fn describe_done(act: TurnAction) -> &'static str {
         TurnAction::Undrain => "in service again",
         TurnAction::Soak => "stayed healthy",
         TurnAction::Confirm => "runs the new release",
-        TurnAction::Rollback => "runs its old release again",
+        TurnAction::Rollback => "has its previous files again",
     }
 }
 

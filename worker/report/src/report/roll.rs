@@ -14,7 +14,7 @@ use super::log_excerpt::{about_site, around, excerpt, without_reload};
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{MOST_NAMES, part_with_verb, with_verb};
 use super::refusal::{hinted, refusal};
-use super::rollback::TakenCommit;
+use super::rollback::{TakenCommit, await_deferred, not_returned};
 use super::site_health::SiteHealth;
 
 /// Lines of a service's log; the others are counted.
@@ -39,6 +39,7 @@ pub struct RollSubject<'a> {
 }
 
 pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
+    let deferred = outcome.deferred();
     let mut message = match outcome {
         Outcome::Unchanged { skipped } => {
             let standing = of.standing(skipped, " already.");
@@ -49,18 +50,20 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
             of.with_skipped(Text::from("Rolled out: ").join(standing), skipped)
         }
         Outcome::RolledBack { failure, kept, .. } if failure.is_cancelled() => {
-            let held = Text::from("Stopped: ").join(held_before(kept, of.release()));
+            let held = Text::from("Stopped: ").join(held_before(kept, deferred, of.release()));
             of.with_next_roll(Message::new(Level::Attention, held), "Roll it out again:")
         }
-        Outcome::RolledBack { failure, kept, .. } if failure.waits() => of.waiting(failure, kept),
+        Outcome::RolledBack { failure, kept, .. } if failure.waits() => {
+            of.waiting(failure, held_before(kept, deferred, of.release()))
+        }
         Outcome::RolledBack { failure, kept, .. } => {
             let message = Message::new(Level::Trouble, rolled_back(failure));
-            let mut message = message.about(match kept.is_empty() {
+            let mut message = message.about(match kept.is_empty() && deferred.is_empty() {
                 true if of.commit.is_empty() => "Every node runs its previous release.".into(),
                 true => Text::from("Every node runs the release from before ")
                     .join(of.release())
                     .words("."),
-                false => held_before(kept, of.release()),
+                false => held_before(kept, deferred, of.release()),
             });
             message.steps.extend(cause_in_log(failure));
             message.steps.extend(explained(failure));
@@ -91,6 +94,9 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
         }
         Outcome::Stuck { nodes, failure } => stuck(nodes, failure.as_ref()),
     };
+    if matches!(outcome, Outcome::RolledBack { .. }) && !deferred.is_empty() {
+        message.steps.push(await_deferred());
+    }
     if let Some(sites) = of.sites {
         message.about.extend(sites.sentence());
         if !sites.down.is_empty() {
@@ -158,8 +164,8 @@ impl RollSubject<'_> {
         self.with_next_roll(message, "Bring the rest up to date later:")
     }
 
-    fn waiting(&self, failure: &RollFailure, kept: &[NodeName]) -> Message {
-        let held = Text::from("Meanwhile ").join(held_before(kept, self.release()));
+    fn waiting(&self, failure: &RollFailure, held: Text) -> Message {
+        let held = Text::from("Meanwhile ").join(held);
         let message = Message::new(Level::Attention, waiting(failure)).about(held);
         if self.roll.is_none() {
             return message
@@ -199,13 +205,18 @@ impl RollSubject<'_> {
 }
 
 /// `kept`: nodes that were done, and keep the new `release`.
-fn held_before(kept: &[NodeName], release: Text) -> Text {
+fn held_before(kept: &[NodeName], deferred: &[NodeName], release: Text) -> Text {
+    let others = match (deferred, kept) {
+        ([], []) => "every node runs its previous release.".to_owned(),
+        ([], _) => "every other node runs its previous release.".to_owned(),
+        _ => not_returned(deferred),
+    };
     if kept.is_empty() {
-        return "every node runs its previous release.".into();
+        return others.into();
     }
     let keeps = with_verb(kept, "keeps ", "keep ");
     let text = Text::from(keeps).join(release);
-    text.words(", as the policy requires; every other node runs its previous release.")
+    text.words(format!(", as the policy requires; {others}"))
 }
 
 /// Of an action that explains itself: its cause, the lines around that, and its command.

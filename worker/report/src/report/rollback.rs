@@ -42,7 +42,12 @@ impl TakenCommit {
 
     pub fn message(&self, outcome: &Outcome) -> Message {
         match outcome {
-            Outcome::TakenBack { nodes } => self.taken_back(nodes),
+            Outcome::TakenBack { deferred, .. } if !deferred.is_empty() => {
+                let headline = Text::from("The rollback is not finished: ");
+                Message::new(Level::Attention, headline.words(not_returned(deferred)))
+                    .step(await_deferred())
+            }
+            Outcome::TakenBack { nodes, .. } => self.taken_back(nodes),
             Outcome::Refused { findings } => self.refused(findings),
             Outcome::Stuck { nodes, .. } => stuck(nodes),
             // No rollback ends like this.
@@ -122,6 +127,19 @@ impl TakenCommit {
     }
 }
 
+/// A sentence about nodes whose rollback has deferred its actions.
+pub(super) fn not_returned(deferred: &[NodeName]) -> String {
+    with_verb(
+        deferred,
+        "has its previous files, but its services can still run the new release.",
+        "have their previous files, but their services can still run the new release.",
+    )
+}
+
+pub(super) fn await_deferred() -> Step {
+    Step::new("See what the rollback waits for:").command("windlass status")
+}
+
 fn stuck(nodes: &[StuckNode]) -> Message {
     let names = node_list(nodes.iter().map(|stuck| &stuck.node));
     let headline = format!("{names} did not roll back.");
@@ -199,6 +217,7 @@ mod tests {
         };
         let back = |nodes: &[NodeName]| Outcome::TakenBack {
             nodes: nodes.to_vec(),
+            deferred: Vec::new(),
         };
         let layout = Layout {
             width: Some(80),

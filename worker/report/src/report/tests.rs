@@ -224,11 +224,13 @@ fn outcomes() -> Vec<Outcome> {
             failure: failure("gates"),
             nodes: vec![vps1.clone(), vps2.clone()],
             kept: Vec::new(),
+            deferred: Vec::new(),
         },
         Outcome::RolledBack {
             failure: failure("cancel"),
             nodes: vec![vps2.clone()],
             kept: vec![vps1],
+            deferred: Vec::new(),
         },
         Outcome::Overtaken {
             by: "0123456789abcdef".repeat(2),
@@ -237,8 +239,12 @@ fn outcomes() -> Vec<Outcome> {
         },
         Outcome::TakenBack {
             nodes: vec![vps2.clone()],
+            deferred: Vec::new(),
         },
-        Outcome::TakenBack { nodes: Vec::new() },
+        Outcome::TakenBack {
+            nodes: Vec::new(),
+            deferred: Vec::new(),
+        },
         Outcome::Refused {
             findings: [locked].into_iter().collect(),
         },
@@ -412,4 +418,25 @@ fn a_roll_that_ran_pending_steps_had_something_to_do() {
         message.headline.plain(),
         "Ran the pending steps: every node runs the new release."
     );
+}
+
+#[test]
+fn a_deferred_rollback_names_its_nodes_and_claims_nothing_for_them() {
+    let mut seen = 0;
+    for mut outcome in outcomes() {
+        let (Outcome::RolledBack { deferred, .. } | Outcome::TakenBack { deferred, .. }) =
+            &mut outcome
+        else {
+            continue;
+        };
+        *deferred = vec![node("vps2")];
+        let text = told(&outcome, "windlass retry");
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(text.contains("vps2 has its previous files, but"), "{text}");
+        assert!(!text.contains("node runs"), "{text}");
+        assert!(text.contains("windlass status"), "{text}");
+        assert_eq!(outcome.exit_code(), 1);
+        seen += 1;
+    }
+    assert_eq!(seen, 4);
 }

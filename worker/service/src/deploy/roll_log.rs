@@ -127,7 +127,7 @@ fn log(plan: &Plan, event: &RollEvent) {
         RollEvent::Done {
             node,
             act: TurnAction::Rollback,
-        } => tracing::info!(%cluster, roll, %node, "node runs its old release again"),
+        } => tracing::info!(%cluster, roll, %node, "node has its previous files again"),
         RollEvent::Learned {
             node,
             fate: AttemptStatus::WentBack { reason },

@@ -152,7 +152,7 @@ impl<F: Fleet> Rollback<'_, F> {
                 tracing::info!(%cluster, %node, by = request.by, "the node rolled back");
             }
         }
-        Ok(back.outcome())
+        Ok(back.outcome().await)
     }
 
     /// The commit counts as rolled out no longer: such a one passes holds and reviews. Stored before

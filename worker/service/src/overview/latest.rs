@@ -174,7 +174,7 @@ pub(crate) fn touched(outcome: &Outcome) -> Vec<(&NodeName, Left)> {
         Outcome::RolledBack { nodes, kept, .. } => {
             all(nodes, Left::Old).chain(all(kept, Left::New)).collect()
         }
-        Outcome::TakenBack { nodes } => all(nodes, Left::Old).collect(),
+        Outcome::TakenBack { nodes, .. } => all(nodes, Left::Old).collect(),
         Outcome::Stuck { nodes, .. } => {
             let nodes = nodes.iter().map(|stuck| &stuck.node);
             nodes.map(|node| (node, Left::Unknown)).collect()

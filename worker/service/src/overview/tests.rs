@@ -448,6 +448,7 @@ fn rolled_back(known: KnownCluster) -> KnownCluster {
         failure,
         nodes: vec![vps1()],
         kept: Vec::new(),
+        deferred: Vec::new(),
     };
     known
 }

@@ -91,6 +91,20 @@ pub async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed 
     }
 }
 
+/// The nodes that have deferred the actions of a component which their rollback had to undo.
+pub(super) async fn deferred_rollbacks<N: NodeWriter>(
+    nodes: &N,
+    names: &[NodeName],
+    was_undone: impl Fn(&NodeName, &ComponentName) -> bool,
+) -> Vec<NodeName> {
+    let observed = releases(nodes, names).await;
+    let has_deferred = |node: &&NodeName| {
+        let state = observed.state(node);
+        state.is_some_and(|it| it.deferred_components().any(|name| was_undone(node, name)))
+    };
+    names.iter().filter(has_deferred).cloned().collect()
+}
+
 /// Asks `members.state` of each component that has it, in the words of the node's confirmed release.
 pub async fn members<N: NodeWriter>(nodes: &N, observed: &mut Observed) {
     members_except(nodes, observed, &[]).await;

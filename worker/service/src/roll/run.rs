@@ -10,12 +10,13 @@ use windlass_engine::outcome::Outcome;
 use windlass_engine::roll::{
     JournalEntry, RollEvent, RollState, RollStateExt as _, RollStep, TurnAction, TurnPhase, next,
 };
-use windlass_model::ids::NodeName;
+use windlass_model::ids::{ComponentName, NodeName};
 
 use super::comparison::ComparingExecutor;
 use super::error::RollError;
 use super::executor::StepExecutor;
 use super::journal::{Journal, RollId};
+use super::observe;
 use super::outage_watch::OutageWatch;
 use super::signals::RollSignals;
 
@@ -231,7 +232,15 @@ where
     async fn start(&mut self, steps: Vec<RollStep>) -> Result<Started, RollError> {
         for step in steps {
             match step {
-                RollStep::Finish(outcome) => return Ok(Started::Finished(outcome)),
+                RollStep::Finish(mut outcome) => {
+                    if let Outcome::RolledBack {
+                        nodes, deferred, ..
+                    } = &mut outcome
+                    {
+                        *deferred = Box::pin(deferred_rollbacks(&self.executor, nodes)).await;
+                    }
+                    return Ok(Started::Finished(outcome));
+                }
                 RollStep::Record(event) => {
                     self.note(event).await?;
                     return Ok(Started::Noted);
@@ -313,4 +322,16 @@ where
         self.busy.remove(&node);
         self.note(event).await
     }
+}
+
+/// The nodes are queried, because the journal does not show what a rollback has left for later.
+async fn deferred_rollbacks<N: NodeWriter, P>(
+    executor: &StepExecutor<N, P>,
+    rolled_back: &[NodeName],
+) -> Vec<NodeName> {
+    let was_undone = |node: &NodeName, component: &ComponentName| {
+        let turn = executor.plan.turns.get(node);
+        turn.is_some_and(|it| it.backward.iter().any(|step| step.component == *component))
+    };
+    observe::deferred_rollbacks(&*executor.nodes, rolled_back, was_undone).await
 }

@@ -75,9 +75,13 @@ impl<N: NodeWriter> TakeBack<'_, N> {
         self.keeps(node, why, format!("run `windlass rollback {node}` again"));
     }
 
-    pub fn outcome(self) -> Outcome {
+    pub async fn outcome(self) -> Outcome {
         if self.stuck.is_empty() {
-            return Outcome::TakenBack { nodes: self.done };
+            let deferred = observe::deferred_rollbacks(self.nodes, &self.done, |_, _| true).await;
+            return Outcome::TakenBack {
+                nodes: self.done,
+                deferred,
+            };
         }
         Outcome::Stuck {
             nodes: self.stuck,

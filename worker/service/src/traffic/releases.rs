@@ -139,11 +139,15 @@ mod tests {
             let outcome = match sign {
                 "=" => Outcome::Unchanged { skipped },
                 "+" => Outcome::RolledOut { nodes, skipped },
-                "-" => Outcome::TakenBack { nodes },
+                "-" => Outcome::TakenBack {
+                    nodes,
+                    deferred: Vec::new(),
+                },
                 _ => Outcome::RolledBack {
                     failure: RollFailure::new(&"vps1".parse().unwrap(), "soak", "", ""),
                     nodes,
                     kept: Vec::new(),
+                    deferred: Vec::new(),
                 },
             };
             Report {

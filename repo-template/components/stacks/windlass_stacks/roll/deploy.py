@@ -4,6 +4,7 @@ import time
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from threading import Event
@@ -69,6 +70,9 @@ def prepare(stacks: list[Stack]) -> None:
             if update.node_name in ready:
                 volumes.make_folders(update)
     _apply(roll_plan.prepare(paired, is_rollback(), lambda: updates.strays(stacks)), stacks, planned)
+    if is_rollback():
+        spread = [service for stack in new_machine.built(stacks) if not stack.home for service in stack.active]
+        _require_returned([service for service in spread if service.kind != "published"], planned)
 
 
 def _plan(chosen: list[Stack], stacks: list[Stack]) -> list[Update]:
@@ -136,12 +140,27 @@ def switch(stacks: list[Stack]) -> None:
         in_containers = [refusal for update, specs in local for refusal in guard.container_data(update, specs)]
         guard.check_storage([update for update in due if update.service.stack in names], in_containers)
     rekeyed = [update.service for update in planned if update.password_changes]
-    _apply(roll_plan.switch(stacks, here, is_rollback(), LAST_TO_ROLL_BACK.exists(), rekeyed), stacks, planned)
+    steps = roll_plan.switch(stacks, here, is_rollback(), LAST_TO_ROLL_BACK.exists(), rekeyed)
+    _apply(steps, stacks, planned)
     LAST_TO_ROLL_BACK.unlink(missing_ok=True)
     with _lenient_in_rollback():
         guard.report_unmounted([update for update in planned if update.service.may_run_here])
-    if not is_rollback():
+    if is_rollback():
+        built = {stack.name for stack in new_machine.built(stacks)}
+        _require_returned([step.service for step in steps if isinstance(step, Switch) and step.service.stack in built], planned)
+    else:
         stored.prune()
+
+
+def _require_returned(restored: list[Service], planned: list[Update]) -> None:
+    """Defers the rest of a rollback, so that its report names this node and the worker repeats the step."""
+
+    def afterwards(service: Service) -> Update | None:
+        update = next((update for update in planned if update.service is service), None)
+        return update and replace(update, existing=services.deployed(update.name))
+
+    if left := [str(service) for service in restored if update_plan.has_not_returned(service, afterwards(service))]:
+        raise RetryLater(f"not rolled back yet: {', '.join(left)}")
 
 
 def prune(stacks: list[Stack]) -> None:

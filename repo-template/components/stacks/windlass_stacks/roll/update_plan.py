@@ -86,6 +86,13 @@ def action(update: Update, is_finished_job: bool, is_rollback: bool) -> Action:
     return Action.LEAVE if is_rollback else Action.VERIFY
 
 
+def has_not_returned(service: Service, after: Update | None) -> bool:
+    """After a rollback's step. `after` is None if the service could not be planned."""
+    if service.kind == "job":
+        return False
+    return after is None or action(after, is_finished_job=False, is_rollback=True) is Action.CARRY_OUT
+
+
 class Method(Enum):
     RUN_ONCE = auto()
     SCHEDULE = auto()

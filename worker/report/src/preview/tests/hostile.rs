@@ -278,6 +278,7 @@ fn outcomes_of(text: &str, preview: &Preview) -> Vec<Outcome> {
         failure: failure.clone(),
         nodes: vec![node("vps1")],
         kept: vec![],
+        deferred: Vec::new(),
     };
     let held = format!("request 12 is on hold by {text}");
     vec![

@@ -118,6 +118,7 @@ mod tests {
             failure,
             nodes: vec![],
             kept: vec![],
+            deferred: Vec::new(),
         };
         Report {
             id: 0,
@@ -134,7 +135,10 @@ mod tests {
                 "ok" => Outcome::Unchanged { skipped: vec![] },
                 "failed" => back(RollFailure::new(&node, "gates", "", "")),
                 "waits" => back(RollFailure::waiting(&node, "")),
-                "undone" => Outcome::TakenBack { nodes: vec![] },
+                "undone" => Outcome::TakenBack {
+                    nodes: vec![],
+                    deferred: Vec::new(),
+                },
                 "cancelled" => refused(CANCELLED),
                 "held" => refused(HELD),
                 "quarantined" => refused(QUARANTINED),

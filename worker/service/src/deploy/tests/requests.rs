@@ -210,6 +210,7 @@ pub(super) fn back() -> Outcome {
         failure,
         nodes: vec!["one".parse().unwrap()],
         kept: vec![],
+        deferred: Vec::new(),
     }
 }
 

@@ -8,7 +8,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter};
-use windlass_engine::observed::{Attempt, AttemptPhase, Found, NodeState};
+use windlass_engine::observed::{Attempt, AttemptPhase, DueMark, Found, NodeState};
 use windlass_engine::plan::{ApplicationRoll, Turn};
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::release::{Questions, Release};
@@ -119,6 +119,14 @@ impl Fleet {
         for node in self.inside().nodes.values_mut() {
             node.state.fence = fence;
         }
+    }
+
+    /// Marks the component's actions on the node as deferred.
+    pub(super) fn defer(&self, name: &NodeName, component: &str) {
+        let mut inside = self.inside();
+        let marks = &mut inside.nodes.get_mut(name).unwrap().state.components;
+        let own = marks.entry(component.parse().unwrap()).or_default();
+        own.due.insert(DueMark::Apply);
     }
 
     pub(super) fn look<T>(&self, look: impl FnOnce(&BTreeMap<NodeName, Node>) -> T) -> T {

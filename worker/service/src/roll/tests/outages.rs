@@ -187,3 +187,24 @@ async fn an_application_that_fails_without_an_outage_is_quarantined() {
     let outcome = world.roll_unjournaled(of_application(world.plan())).await;
     assert!(outcome.quarantines(), "{outcome:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_names_the_nodes_that_have_deferred_what_it_had_to_undo() {
+    for (marked, component, is_undone, expected) in [
+        ("a", "haproxy", true, vec![node("a")]),
+        ("a", "haproxy", false, vec![]),
+        // The mark of a component that the rollback has removed.
+        ("a", "stacks", true, vec![]),
+        // Its turn never came.
+        ("c", "haproxy", true, vec![]),
+    ] {
+        let world = RollFixture::new(Some("b"));
+        world.fleet.defer(&node(marked), component);
+        let mut plan = world.plan();
+        let turn = plan.turns.get_mut(&node(marked)).unwrap();
+        turn.backward.retain(|_| is_undone);
+        let outcome = world.roll_unjournaled(plan).await;
+        assert_eq!(outcome.word(), "rolled back");
+        assert_eq!(outcome.deferred(), expected, "{component} on {marked}");
+    }
+}

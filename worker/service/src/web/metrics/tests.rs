@@ -41,6 +41,7 @@ fn rolled_back(step: &str, what: &str) -> Outcome {
         failure: RollFailure::new(&"vps1".parse().unwrap(), step, what, "503"),
         nodes: Vec::new(),
         kept: Vec::new(),
+        deferred: Vec::new(),
     }
 }
 
