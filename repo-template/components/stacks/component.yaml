@@ -139,6 +139,9 @@ files:
     content: |
       [Unit]
       Wants=windlass-stacks-images.socket
+      [Service]
+      # Whoever has restarted Docker may delete the ended containers next.
+      ExecStartPost=-/usr/bin/timeout 300 /usr/local/sbin/windlass-stacks save-ended
   - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
   - { path: /etc/windlass/stacks/node.json, template: node.json.tera }
   - { path: /etc/windlass/stacks/sites.json, template: sites.json.tera }
@@ -274,6 +277,28 @@ watch:
       printf '%s\n' "${reply#* }"
       exit "${reply%% *}"
     advice: windlass run stacks logs {{ stack.key }}
+  # Without a reply, the value is unknown.
+  - each: stack in definitions.stacks
+    when: '[name for name, service in stack.value.services if node.name in service.nodes] | length > 0'
+    value: data of {{ stack.key }} outside volumes
+    summary: true
+    command: |
+      reply=$(echo --unsaved {{ stack.key }} | socat -t 25 - UNIX:/run/windlass-stacks.status 2>/dev/null) || reply=''
+      [ -z "$reply" ] || { printf '%s\n' "${reply#* }"; exit "${reply%% *}"; }
+    impact: >-
+      The service restarts without these files, backups lack them, and upgrades do not reboot the node.
+      If they are disposable, run `windlass run stacks accept {{ stack.key }}`.
+    advice: windlass run stacks move {{ stack.key }}
+  # Also on a node that the stack has left.
+  - each: stack in definitions.stacks
+    value: saved data of {{ stack.key }}
+    summary: true
+    command: |
+      [ -d /var/lib/docker/windlass-saved/{{ stack.key }} ] || exit 75
+      reply=$(echo --saved {{ stack.key }} | socat -t 25 - UNIX:/run/windlass-stacks.status 2>/dev/null) || reply=''
+      [ -z "$reply" ] || { printf '%s\n' "${reply#* }"; exit "${reply%% *}"; }
+    impact: The service has restarted without these files, which were in no volume. They are saved on the node.
+    advice: windlass run stacks recover {{ stack.key }}
   - value: unmounted image volumes
     command: if cat /var/lib/windlass-stacks/unmounted 2>/dev/null; then exit 1; else exit 75; fi
     impact: The data in these folders is lost when its container restarts.
@@ -353,7 +378,7 @@ tasks:
     args: { stack: *stack }
     run: windlass-stacks digests "$stack"
   accept:
-    description: Allow the changes to a stack's storage or passwords that were last refused.
+    description: Allow the changes to a stack's storage or passwords that were last refused, or else declare its data outside volumes disposable.
     args: { stack: *stack }
     prepare: windlass-stacks refused "$stack"
     confirm: These changes are no longer refused. Named volumes and folders stay on the nodes; unnamed volumes and the files in containers are deleted.
@@ -373,6 +398,17 @@ tasks:
     prepare: exec windlass-stacks move-step
     confirm: The services now stop, until the last changes are copied and they start on the other storage.
     run: exec windlass-stacks move-step
+  recover:
+    description: Put the data that was saved from a stack's ended containers into the volume that the service has now.
+    args:
+      stack: *stack
+      copy: { description: "The copy to use, if there are several of a database.", type: text, pattern: '[A-Za-z0-9_.-]+', example: web-3f9c01ab52de-1 }
+    input:
+      plan: exec windlass-stacks recover-plan "$stack" --copy="$copy"
+      run: "true"
+    prepare: exec windlass-stacks recover-step
+    confirm: The services that use these volumes now stop, until the data is copied.
+    run: exec windlass-stacks recover-step
   move-database:
     description: Copy a stack's own PostgreSQL into the cluster's after a roll was refused, and repeat that roll. The old volume stays.
     args:
@@ -397,8 +433,13 @@ tasks:
     confirm: What is named is deleted, unless it is an only copy or a rollback needs it.
     run: PYTHONPATH=/usr/local/lib/windlass python3 -BPsm windlass_stacks.leftovers "$@"
 
-# Volumes and images stay.
+# Volumes, images and saved data stay.
 remove:
+  - label: save data outside volumes
+    run: |
+      reply=$(echo --leave - | socat -t 600 - UNIX:/run/windlass-stacks.status 2>/dev/null) || reply=''
+      [ -z "$reply" ] || { printf '%s\n' "${reply#* }"; exit "${reply%% *}"; }
+    timeout: 11m
   - label: remove the bytecode
     run: rm -rf /usr/local/lib/windlass/windlass_stacks/__pycache__ /usr/local/lib/windlass/windlass_stacks/*/__pycache__
   - { label: remove the sources of builds, run: rm -rf /var/lib/windlass-sources }

@@ -18,7 +18,7 @@ from .database.plan import Request
 from .definitions import health_paths, load, load_all
 from .errors import RetryLater, StepError
 from .handover import addresses, drain, instances
-from .keep import keep, sharing
+from .keep import alerts, keep, recover, saved, sharing
 from .log_archive import archive, search_plan, show as log_show
 from .move import move
 from .one_off import run as one_off, writers
@@ -43,7 +43,11 @@ def _parser() -> argparse.ArgumentParser:
     verbs = parser.add_subparsers(dest="verb", required=True)
     for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step", "await-edges"):
         verbs.add_parser(verb)
-    verbs.add_parser("volumes")
+    for verb in ("volumes", "save-ended", "may-restart", "recover-step"):
+        verbs.add_parser(verb)
+    recovery = verbs.add_parser("recover-plan")
+    recovery.add_argument("stack")
+    recovery.add_argument("--copy", default="")
     verbs.add_parser("top").add_argument("stack")
     verbs.add_parser("judge-release").add_argument("seconds", type=int, help="since the roll began")
     for verb in ("pause", "resume"):
@@ -174,16 +178,27 @@ def _run(arguments: argparse.Namespace) -> int:
         case "await-edges":
             pauses.await_edges()
         case "refused":
-            consent.show(arguments.stack, keep.refusal_keys())
+            consent.show(arguments.stack, keep.refusal_keys(), alerts.to_accept(arguments.stack))
         case "accept":
             with lock.exclusive():
-                consent.give(arguments.stack, keep.refusal_keys())
+                consent.give(arguments.stack, keep.refusal_keys(), alerts.to_accept(arguments.stack))
+        case "save-ended":
+            saved.save_ended()
+        case "may-restart":
+            if obstacle := alerts.obstacle_to_restart():
+                print(obstacle)
+                return 1
+        case "recover-plan":
+            recover.plan(arguments.stack, arguments.copy)
+        case "recover-step":
+            recover.step()
         case "follow":
             threading.Thread(target=crashes.follow, daemon=True).start()
             threading.Thread(target=serve_status, daemon=True).start()
             threading.Thread(target=settled.serve, daemon=True).start()
             threading.Thread(target=ports.follow, daemon=True).start()
             threading.Thread(target=archive.follow, daemon=True).start()
+            threading.Thread(target=saved.follow, daemon=True).start()
             signal.signal(signal.SIGTERM, ports.stop_following)
             addresses.follow()
         case "serve-images":
@@ -214,7 +229,8 @@ def main(words: list[str]) -> int:
         if isinstance(error, RetryLater) and (mark := os.environ.get("WINDLASS_WAIT")):
             Path(mark).touch()
         # To a task, 75 means that another node should try.
-        return 1 if words[0] in ("restart", "stop", "move-step", "database-step", "moved", "job", "migrate") else error.status
+        is_final = words[0] in ("restart", "stop", "move-step", "database-step", "recover-step", "moved", "job", "migrate")
+        return 1 if is_final else error.status
     except OSError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1

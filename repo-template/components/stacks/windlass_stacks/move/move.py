@@ -15,12 +15,14 @@ from .. import lock
 from ..definitions import load, node
 from ..errors import StepError
 from ..images import prefetch
-from ..keep import guard as keep_guard, keep
+from ..keep import alerts, guard as keep_guard, keep
 from ..keep.plan import Keep
+from ..keep.saved_plan import Stage
+from ..one_off import writers
 from ..roll import manual, update_plan, updates
 from ..storage import consent, guard
 from ..storage.plan import name_of
-from ..swarm import jobs, services, spec, verdicts
+from ..swarm import services, spec, verdicts
 from ..swarm.spec import KIND, STACK
 from . import (
     activity,
@@ -50,6 +52,8 @@ def plan(stack: str, share: str = "") -> None:
         print("{}")
         return
     if stack not in stacks:
+        if unkept := [f"{stack}: {it.problem}. {it.remedy}" for it in alerts.refusals(stack, (Stage.LIVE,))]:
+            raise StepError(unkept[0], unkept[1:])
         raise StepError(
             f"no data of {load(stack).name} is waiting to be moved. Push the change to its volumes or `x-node` first, "
             f"and run this after the refusal. `windlass run stacks restart {stack}` starts it if it is stopped"
@@ -116,6 +120,10 @@ def _affected(moves: list[Move]) -> list[Json]:
     return [existing for existing in deployed if any(move_plan.must_stop(existing["Spec"], move) for move in moves)]
 
 
+def _stacks(moves: list[Move]) -> list[str]:
+    return sorted({stack for move in moves for stack in move.stacks} | {name_of(found["Spec"])[0] for found in _affected(moves)})
+
+
 def _running(moves: list[Move]) -> list[Json]:
     return [found for found in _affected(moves) if not spec.is_stopped(found["Spec"]) and found["Spec"]["Labels"][KIND] != "job"]
 
@@ -143,6 +151,9 @@ def _carry_out(order: Json, is_input: bool) -> None:
             keep.extract(is_spare=verb is Verb.EXTRACT_SPARE)
         case Verb.RELEASE:
             keep.release()
+        case Verb.LIST_WRITERS if not is_input:
+            for stack in _stacks([move_plan.parse(move) for move in order["moves"]]):
+                writers.describe(stack, tell, awaits_jobs=True)
         case Verb.FREEZE:
             _freeze([move_plan.parse(move) for move in order["moves"]], order["is_sharing"])
         case Verb.PLACE:
@@ -203,12 +214,9 @@ def _measure(verb: Verb, move: Move) -> None:
 
 def _freeze(moves: list[Move], is_sharing: bool) -> None:
     """No refusal has recorded a move to the shared folder that comes before its commit."""
-    for existing in _affected(moves):
-        updates.require_unpaused(name_of(existing["Spec"])[0])
-        if jobs.is_running(existing):
-            tell(f"waiting for the job {existing['Spec']['Name']}")
-            if not verdicts.has_ended(jobs.await_end(existing["Spec"]["Name"])):
-                raise StepError(f"the job {existing['Spec']['Name']} is still running")
+    for stack in _stacks(moves):
+        updates.require_unpaused(stack)
+        writers.await_jobs(stack, tell)
     with lock.exclusive():
         settled = {move.key: move.is_settled for move in move_guard.known()}
         if any(settled.get(move.key, not is_sharing) for move in moves):
@@ -217,6 +225,8 @@ def _freeze(moves: list[Move], is_sharing: bool) -> None:
             # If the services return to the source, no earlier consent may let a roll use the outdated copy.
             consent.withdraw(move.refusals)
             move_guard.save(replace(move, state=State.FROZEN, run=os.environ["WINDLASS_RUN"]))
+        for stack in _stacks(moves):
+            writers.end(stack, tell)
         running = _running(moves)
         # Requests under way may still need the database.
         for kind in ("scheduled", "published", "internal"):
