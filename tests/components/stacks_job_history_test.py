@@ -43,6 +43,22 @@ class History(Tables):
         self.assertEqual([plan.is_superseded(history, version) for version in "12"], [True, False])
         self.assertEqual(list(plan.with_earlier_run(history, "2")), ["1", "2"])
 
+    def test_a_restore_forgets_the_newer_versions_that_its_data_lacks(self):
+        history = {"1": 100, "2": 200, "3": FAILED, "4": 400}
+        rows = [
+            ("the present", history, "2", 500, history),
+            ("before the last release", history, "2", 300, {"1": 100, "2": 200}),
+            ("in the second of a migration", history, "1", 200, {"1": 100}),
+            ("rolled back by several", history, "1", 300, {"1": 100, "2": 200}),
+            ("older versions stay skipped", history, "4", 150, {"1": 100, "2": DONE, "3": FAILED, "4": DONE}),
+            ("another stack's data", history, "2", 0, {"1": DONE, "2": DONE}),
+            ("a history without times", {"1": True, "2": True}, "1", 300, {"1": DONE}),
+        ]
+        self.check(plan.as_of, rows)
+
+    def test_the_first_finish_counts(self):
+        self.assertEqual(history_of([("1", 100), ("1", 300), ("2", DONE), ("2", 200), ("1", FAILED)]), {"1": 100, "2": 200})
+
     def test_it_is_bounded(self):
         history = history_of((str(number), DONE) for number in range(1000))
         self.assertEqual(list(plan.with_earlier_run(history, "0")), [str(number) for number in range(950, 1000)])

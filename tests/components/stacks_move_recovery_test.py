@@ -54,6 +54,7 @@ class Swarm:
             return []
 
         yield from ((module, "node", lambda: SHARING) for module in (definitions, guard, move, starts))
+        yield from ((move.writers, name, nothing) for name in ("describe", "await_jobs", "end"))
         yield from ((module, "tell", nothing) for module in (move, starts))
         yield from ((pauses, name, nothing) for name in ("await_stop", "await_edges"))
         yield from ((storage_guard, "unsaved", nothing), (health, "sites_of", nothing))
@@ -318,7 +319,7 @@ class Recoveries(unittest.TestCase):
         with self.story("renamed") as (swarm, _, share):
             swarm.move(share, breaks_at=5)
             self.assertFalse(activity.is_under_way("shop"))
-            swarm.move(share, breaks_at=7, is_killed=True)
+            swarm.move(share, breaks_at=9, is_killed=True)
             self.assertEqual([activity.is_under_way(name) for name in ("shop", "blog")], [True, False])
             with mock.patch("time.time", return_value=time.time() + activity.LIFETIME):
                 self.assertFalse(activity.is_under_way("shop"))

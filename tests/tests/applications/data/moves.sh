@@ -54,6 +54,7 @@ fails move
 names 'no data of wiki is waiting'
 
 step "the plan and the refusal name the command, which stops nothing before its question"
+on vps1 'windlass-stacks run wiki web true busybox sleep 9999'
 before=$(containers vps1)
 edit wiki s/vps1/vps2/
 fails roll
@@ -61,7 +62,7 @@ names 'To move it'
 said=$(windlass plan --retry 2>&1) || true
 names 'push, then run'
 fails windlass run stacks move wiki </dev/null
-names comparing 'wiki_tidy, wiki_web' 'not run'
+names comparing 'wiki_tidy, wiki_web' 'on vps1 is running, and will be ENDED' 'not run'
 is "$before" containers vps1
 
 step "after Ctrl-C in the final copy, the stack runs on its old data"
@@ -72,6 +73,7 @@ eventually grep -q 'last changes' ../output
 kill -INT -- "-$!"
 if wait $!; then fail 'the move ignored Ctrl-C'; fi
 grep 'starting web again' ../output
+is '' containers vps1 wiki_run
 is_whole
 
 step "if the roll does not use the copy, the stack returns to its old data, and the copy is void"

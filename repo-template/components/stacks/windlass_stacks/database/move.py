@@ -16,10 +16,11 @@ from ..handover import instances
 from ..move import activity
 from ..move.copy import tell
 from ..move.plan import State
+from ..one_off import writers
 from ..roll import manual, updates
 from ..storage import consent, guard
 from ..storage.plan import name_of
-from ..swarm import jobs, services, spec, verdicts
+from ..swarm import services, spec
 from . import guard as database_guard, plan as database_plan
 from .plan import DatabaseMove, Request, Verb
 from .source import Source, turn_away_writers
@@ -61,7 +62,7 @@ def step(stack: str, source: str, is_input: bool) -> None:
     order, move = json.loads(os.environ["WINDLASS_STEP"]), _known(stack)
     if not is_input:
         sys.stdin.read()
-    with nullcontext() if order["verb"] == Verb.TRY_SCHEMA else activity.announced([stack]):
+    with nullcontext() if order["verb"] in (Verb.TRY_SCHEMA, Verb.LIST_WRITERS) else activity.announced([stack]):
         _carry_out(order, move, source, is_input)
 
 
@@ -75,6 +76,8 @@ def _carry_out(order: Json, move: DatabaseMove, source: str, is_input: bool) -> 
             existing = services.deployed(service.swarm_name(node().name))
             if not service.is_stopped and (not existing or spec.is_stopped(existing["Spec"])):
                 manual.restart(stack, order["service"])
+        case Verb.LIST_WRITERS if not is_input:
+            writers.describe(stack, tell, awaits_jobs=True)
         case Verb.FREEZE:
             _freeze(stack)
         case Verb.SETTLE:
@@ -89,10 +92,7 @@ def _carry_out(order: Json, move: DatabaseMove, source: str, is_input: bool) -> 
 
 def _freeze(stack: str) -> None:
     updates.require_unpaused(stack)
-    for existing in filter(jobs.is_running, _deployed(stack)):
-        tell(f"waiting for the job {existing['Spec']['Name']}")
-        if not verdicts.has_ended(jobs.await_end(existing["Spec"]["Name"])):
-            raise StepError(f"the job {existing['Spec']['Name']} is still running")
+    writers.await_jobs(stack, tell)
     with lock.exclusive():
         move = _known(stack)
         if move.state is State.USED:
@@ -100,6 +100,7 @@ def _freeze(stack: str) -> None:
         # If the stack returns to its container, no earlier consent may let a roll use the outdated copy.
         consent.withdraw([move.key])
         database_guard.save(stack, replace(move, state=State.FROZEN, run=os.environ["WINDLASS_RUN"]))
+    writers.end(stack, tell)
     for service in reversed(load(stack).services):
         if service.name != move.server and service.kind != "job":
             manual.stop(stack, service.name)

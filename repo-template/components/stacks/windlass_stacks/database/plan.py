@@ -50,6 +50,7 @@ class Request:
 
 class Verb(StrEnum):
     TRY_SCHEMA = auto()
+    LIST_WRITERS = auto()
     FREEZE = auto()
     SEND = auto()
     SETTLE = auto()
@@ -175,7 +176,7 @@ def steps(move: DatabaseMove, stack: Stack, here: str, request: Request) -> Json
     stopped = f"{stack.name} may be DOWN. Correct the error above, and run `windlass run stacks move-database {stack.name}`"
     group = {
         # An interrupted run may have stopped the server.
-        "prepare": [starts[0], copy(Verb.TRY_SCHEMA)],
+        "prepare": [starts[0], copy(Verb.TRY_SCHEMA), step(Verb.LIST_WRITERS, [here])],
         "run": [
             step(Verb.FREEZE, [here]),
             copy(Verb.SEND),
