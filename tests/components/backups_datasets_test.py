@@ -1,4 +1,4 @@
-"""Which data of a stack is dumped, copied or named as unsafe."""
+"""Which data of a stack is dumped or copied, and after which restores its jobs run."""
 
 import unittest
 from unittest.mock import patch
@@ -6,6 +6,8 @@ from unittest.mock import patch
 import import_paths  # noqa: F401
 from windlass_backups import datasets
 from windlass_backups.files import live_files
+from windlass_backups.restore import migrations
+from windlass_backups.restore.targets import Target
 
 HOME = "/var/lib/postgresql"
 MARIADB = {"engine": "mariadb", "data": "/var/lib/mysql"}
@@ -69,15 +71,43 @@ class DataSets(unittest.TestCase):
 
     def test_databases_are_recognised_by_their_files(self) -> None:
         for path, head, expected in (
-            ("./pg/global/pg_control", b"", "PostgreSQL"),
-            ("./ibdata1", b"", "MariaDB or MySQL"),
-            ("./queue/MANIFEST-000012", b"", "LevelDB or RocksDB"),
-            ("./app.mv.db", b"", "H2"),
-            ("./state", bytes(16) + (0xED0CDAED).to_bytes(4, "little"), "Bolt"),
-            ("./state", b"SQLite format 3\0", "SQLite"),
+            ("./pg/global/pg_control", b"", ("PostgreSQL", "./pg/")),
+            ("./ibdata1", b"", ("MariaDB or MySQL", "./")),
+            ("./queue/MANIFEST-000012", b"", ("LevelDB or RocksDB", "./queue/")),
+            ("./app.mv.db", b"", ("H2", "./app.mv.db")),
+            ("./graph/databases/neo4j/neostore", b"", ("Neo4j", "./graph/")),
+            ("./1/0001-01.tsm", b"", ("InfluxDB", "./")),
+            ("./state", bytes(16) + (0xED0CDAED).to_bytes(4, "little"), ("Bolt", "./state")),
+            ("./state", b"SQLite format 3\0", ("SQLite", "./state")),
             ("./MANIFEST.in", b"", None),
             ("./about-ibdata1", b"", None),
             ("./dump.rdb", b"REDIS", None),
         ):
             with self.subTest(path):
-                self.assertEqual(live_files.recognise(path, head), expected)
+                self.assertEqual(live_files.recognise(path, 4096, lambda head=head: head), expected)
+
+    def test_a_restored_volume_runs_the_jobs_if_it_may_hold_their_work(self) -> None:
+        web, job = service("v:/v", service="web"), service("v:/v", service="migrate", kind="job")
+        for case, database, mounts, expected in (
+            ("uploads beside a database", "s", web, None),
+            ("beside a container's database", "", web + service("d:/var/lib/mysql", **MARIADB), None),
+            ("files that a job writes", "s", web + job, migrations.PRESENT),
+            ("SQLite", "", web + job, 5),
+            ("MongoDB beside a database", "s", service("v:/data/db", engine="mongo", data="/data/db"), 5),
+        ):
+            known = {
+                "galera": [],
+                "folders": [],
+                "shared_folder": "",
+                "excluded": [],
+                "mounts": mounts,
+                "stacks": {"s": database},
+            }
+            datasets.restorable.cache_clear()
+            self.addCleanup(datasets.restorable.cache_clear)
+            with (
+                self.subTest(case),
+                patch.object(datasets, "settings", known.copy),
+                patch.object(migrations, "settings", known.copy),
+            ):
+                self.assertEqual(migrations.of_one(Target("volume/v"), 5), {"s": expected})

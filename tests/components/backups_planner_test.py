@@ -38,6 +38,8 @@ class Planning(unittest.TestCase):
             (recovery, "candidates", candidates),
             (stream, "manifest", lambda _: [{"path": "."}]),
             (datasets, "stacks", lambda: {"shop": ""}),
+            (datasets, "find", lambda name: datasets.Dataset(name, ["a"], users=[("shop", "web")])),
+            (datasets, "of_stack", lambda _: []),
             (planner, "parts_of", lambda _: [OLD, NEW]),
             (planner, "nodes_of", lambda _: ["a"]),
             (planner, "galera_databases", lambda points, _: ["shop"] if points else []),
@@ -58,6 +60,12 @@ class Planning(unittest.TestCase):
         self.assertIn(NEW.name, self.told[0])
         self.assertRaisesRegex(Failure, "no backup at that time", planner._of_stack, "shop", Search(START + 5))
 
+    def test_the_migration_is_announced_and_run_before_the_stack_counts_as_healthy(self):
+        group = planner._of_stack("shop", Search(START + 60))[0]
+        steps = [Step.parse(step["value"]) for step in group["prepare"] + group["run"]]
+        self.assertEqual([step.verb for step in steps if step.moments == {"shop": START + 10}], ["preview", "resume"])
+        self.assertEqual([step.verb for step in steps[-4:]], ["resume", "require_migrated", "await", "announce"])
+
     def test_a_time_before_the_off_site_copy_is_refused(self):
         with patch.object(rebuild, "FETCHED", Path(__file__)), self.assertRaisesRegex(Failure, "only later backups"):
             rebuild._restoring(["shop"], [OLD, NEW], Search(START + 20), set(), [])
@@ -67,9 +75,8 @@ class Planning(unittest.TestCase):
             groups = rebuild._restoring(["shop"], [OLD], Search(START + seconds), set(), ["a"])
             return [Step.parse(step["value"]).verb for group in groups for step in group.get("prepare", []) + group["run"]]
 
-        self.assertEqual(
-            steps(20), ["receive", "stage", "pause", "swap", "admit", "record", "resume", "await", "announce", "discard"]
-        )
+        expected = "receive stage pause swap admit record resume require_migrated await announce discard"
+        self.assertEqual(" ".join(steps(20)), expected)
         self.assertEqual(steps(5), [])
 
     def test_a_store_without_the_time_defers_unless_it_is_the_last(self):

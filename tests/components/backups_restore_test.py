@@ -47,7 +47,7 @@ class Moments(unittest.TestCase):
 class Steps(unittest.TestCase):
     def setUp(self) -> None:
         parts = [Part(target, ["vps1"], Choice(copies(0)[0], START)) for target in (FILES, SHOP, WIKI)]
-        self.group, _ = restore_plan.together(parts, ["wiki"], ["vps1"], restore_plan.resuming(["wiki"], ["vps1"]))
+        self.group, _ = restore_plan.together(parts, ["wiki"], ["vps1"], restore_plan.resuming(["wiki"], {}, ["vps1"]))
 
     def test_all_is_staged_before_the_stack_stops_and_swapped_before_it_starts(self) -> None:
         verbs = " ".join(Step.parse(step["value"]).verb for step in self.group["run"])
@@ -90,6 +90,7 @@ class Pause(unittest.TestCase):
         self.enterContext(patch.object(docker, "find", return_value=list(deployed.values())))
         self.enterContext(patch.object(pauses.services, "apply", lambda spec, existing: existing.update(Spec=spec)))
         self.enterContext(patch.object(pauses.definitions, "load_all", list))
+        self.enterContext(patch.object(pauses.services, "save_data"))
         self.enterContext(patch.object(pauses, "await_stop"))
         with swarm.stopped(lambda user: user == ("shop", "web")):
             self.assertEqual(paused(), ["web"])

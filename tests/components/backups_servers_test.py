@@ -126,9 +126,9 @@ class Files(unittest.TestCase):
         old, new = "20260101T000000Z", "20260101T010000Z"
         for paths, is_repeated, expected in (
             ([f"{old}/tested"], False, "^None"),
-            ([f"{old}/tested"], True, "^UNSAFE"),
+            ([f"{old}/tested"], True, "^only its files"),
             ([f"{old}/tested", new], False, "failed its test"),
-            ([], False, "^UNSAFE"),
+            ([], False, "^only its files"),
         ):
             with self.subTest(paths), TemporaryDirectory() as folder:
                 for path in (*paths, "failure"):

@@ -44,6 +44,8 @@ secrets: [{ name: backups, make: ssh, each: node, renew: {} }]
 offers:
   python_imports: [{ package: windlass_lib }]
   supported_engines: [{ engine: mariadb }, { engine: postgresql }]
+  # A rebuild then creates the stacks paused, and `restore-lost` starts them.
+  stack_restorers: [{ when: '"swarm" in node.roles', task: restore-lost }]
   binary_logs: [{ when: &galera '"galera" in node.roles', purpose: backups }]
   backup_folders: [{ each: folder in vars.folders, name: "{{ folder.key }}", path: "{{ folder.value }}" }]
   backup_exclusions: [{ each: pattern in vars.exclude, pattern: "{{ pattern }}" }]
@@ -157,12 +159,12 @@ tasks:
         required: true
       until: &until { description: "A time in UTC, `latest`, `before-loss` or `dump`.", type: text, example: "2026-03-01 14:30:00" }
       from: &from { description: Use only backups of this node., type: text, example: vps2 }
-    # Only a stack's parts and PostgreSQL's databases are restored in steps.
+    # Only a stack's parts, and whole databases of PostgreSQL or of a stack in Galera, are restored in steps.
     input:
       when: *store
       plan: exec windlass-backups plan "$what" "$until" "$from"
       run: |
-        [ -z "${WINDLASS_STEP-}" ] || exec windlass-backups send "$WINDLASS_STEP"
+        [ -z "${WINDLASS_STEP-}" ] || exec windlass-backups send "$WINDLASS_STEP" "$until"
         exec windlass-backups extract "$what" "$until" "$from"
     prepare: |
       [ -z "${WINDLASS_STEP-}" ] || exec windlass-backups step "$WINDLASS_STEP" "$WINDLASS_RUN"
@@ -202,7 +204,7 @@ tasks:
     description: Start a stack that an unfinished restore has left stopped.
     when: '"swarm" in node.roles'
     args: { stack: { type: text, example: shop, required: true } }
-    confirm: The stack starts with its data as it is, which may be restored only in part.
+    confirm: The stack's migrations run, and it starts with its data as it is, which may be restored only in part.
     run: exec windlass-backups resume "$stack"
   restore-lost:
     description: Restore the data of lost machines, as a step of `windlass rebuild`.

@@ -68,7 +68,7 @@ staging_is_filled() {
     restore_as stack/shop latest --as staging
     says 'The stack staging is healthy.'
     windlass run databases sql staging -- -Ne 'SELECT name, (SELECT COUNT(*) FROM migrations) FROM visits'
-    says $'a\t2'
+    says $'a\t'"$(($(migrations) + 1))"
     same "$(on vps2 "$in_staging" <<<'TABLE orders')" a
     same "$(on vps1 'cat /var/lib/docker/volumes/staging_pages/_data/a') $(on vps2 'cat /srv/shared/staging/uploads/a')" 'a a'
 }

@@ -143,7 +143,10 @@ restore_in_place() {
     an_interruption_before_the_swap_starts_the_stack_again
     a_failed_swap_keeps_the_stack_stopped
 
+    on vps2 'windlass-stacks run shop web true /usr/bin/python3 -c "import time; time.sleep(9999)"'
     windlass backup restore stack/shop --yes
+    says 'on vps2 is running, and will be ENDED' 'the job migrate of the running release runs' 'The stack shop is healthy.'
+    same "$(on vps2 'docker ps -q --filter label=windlass.run.stack') $(migrations)" ' 2'
     for edge in vps1 vps2; do same "$(visit $edge /)" "1 on $edge"; done
     has_orders vps2 a
     same "$(on vps2 'cat /srv/shared/shop/.windlass-replaced-*/b')" b
@@ -153,6 +156,26 @@ restore_in_place() {
     # Alone, the volume returns to its own newest backup. The later steps begin with one order.
     on vps2 'rm /srv/shared/shop/uploads/b'
     same "$(on vps1 'find /var/lib/windlass-backups /var/lib/docker/volumes /srv/shared -name "*restore-*"')" ''
+    a_failed_migration_is_reported
+}
+
+a_failed_migration_is_reported() {
+    local before
+    before=$(date -u '+%F %T')
+    sql vps1 'ALTER TABLE shop.migrations CHANGE version old TEXT'
+    eventually is_after "$(date +%s)"
+    back_up
+    fails windlass backup restore shop latest --yes
+    says 'Restored shop' 'Unknown column' 'has NOT migrated' 'windlass run stacks migrate shop'
+    fails grep 'is healthy' "$said"
+    eventually visit vps1 /
+    fails on vps1 'windlass-stacks status shop' >"$said"
+    says 'the job migrate has not migrated'
+    sql vps1 'ALTER TABLE shop.migrations CHANGE old version TEXT; ALTER TABLE shop.migrations ADD later INT'
+    windlass run stacks migrate shop --yes
+    on vps1 'windlass-stacks status shop'
+    fails windlass backup restore shop.migrations "$before"
+    says 'shop.migrations LOSES the columns later'
 }
 
 a_damaged_part_changes_nothing() {

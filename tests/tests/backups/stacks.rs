@@ -80,11 +80,15 @@ fn mariadb_and_sqlite_are_restored() -> Result<()> {
         .names(&["blog.broken", "blog.ages", "the application's"])
         .hides("blog_data")
         .hides("UNSAFE");
+    step(&cluster, "the_index_is_of_one_moment")?;
+    step(&cluster, "no_kill_leaves_a_container_paused")?;
 
-    step(&cluster, "damage")?;
+    step(&cluster, "damage; start_a_run")?;
     restore(&cluster, "blog")?
         .names(&["limited is restarted", "locked is restarted"])
+        .names(&["will be ENDED", "ended the run"])
         .hides("db is restarted");
+    step(&cluster, "no_run_is_left")?;
     step(&cluster, "files_are_restored")?;
     step(&cluster, "databases_are_restored")?;
     what_cannot_be_dumped_is_copied_and_named(&cluster)
@@ -93,12 +97,13 @@ fn mariadb_and_sqlite_are_restored() -> Result<()> {
 fn what_cannot_be_dumped_is_copied_and_named(cluster: &BackedUp) -> Result<()> {
     step(cluster, "break_dumps")?;
     cluster.run("backups dump-postgres")?.names(&["not found"]);
-    let pulled = cluster.ok("backup-store pull")?;
-    pulled.names(&["volume/blog_data was copied in use"]);
+    let pulled = cluster.run("backup-store pull")?.ended(1);
+    pulled.names(&["volume/blog_data was copied instead", "cannot be paused"]);
     for task in ["backup-store drill", "backup-store list"] {
-        cluster.run(task)?.names(&["the dump fails", "LevelDB"]);
+        cluster.run(task)?.names(&["the dump fails", "UNSAFE"]);
     }
-    step(cluster, "drop_words")?;
-    restore(cluster, "volume/blog_data")?;
+    step(cluster, "drop_words; start_a_run")?;
+    restore(cluster, "volume/blog_data")?.names(&["will be ENDED"]);
+    step(cluster, "no_run_is_left")?;
     step(cluster, "words_are_restored")
 }

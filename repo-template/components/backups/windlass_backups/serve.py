@@ -10,12 +10,12 @@ from collections.abc import Iterator
 
 from windlass_lib.errors import Failure
 
-from . import datasets, git_repository, spool, volumes
+from . import datasets, git_repository, spool, volume_pull, volumes
 from .datasets import Dataset
-from .files import inventory, sqlite, stream, usage
+from .files import inventory, stream, usage
 from .galera import backup as galera_backup
 from .servers import dumps
-from .system import REBUILD_MARK, Json, settings
+from .system import REBUILD_MARK, Json
 from .wal import member as wal_member
 
 CLEANUP_SECONDS = 10
@@ -39,7 +39,7 @@ def _items(dataset: Dataset) -> Iterator[stream.Item]:
         path = volumes.locate(dataset)
         # Docker creates a volume only when its service first runs.
         if dataset.kind == "folder" or path.exists():
-            yield from stream.walk(path, omit=dumps.covered(dataset), copy=sqlite.Copier(settings()["reserve"]))
+            yield from volume_pull.items(dataset, path)
         return
     path = galera_backup.FOLDER if dataset.kind == "galera" else dumps.spool(dataset)
     if path.exists():

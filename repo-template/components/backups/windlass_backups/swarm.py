@@ -1,8 +1,10 @@
 """Chooses the services that stop while their data is replaced. `windlass-stacks` stops and starts them."""
 
 import subprocess
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+import sys
+import tempfile
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 
 from windlass_lib import docker
 from windlass_lib.errors import Failure, last_line
@@ -13,7 +15,11 @@ from .system import Json
 STACK, SERVICE, KIND = "windlass.stack", "windlass.service", "windlass.kind"
 PAUSED = "windlass.paused"
 STACKS = "/usr/local/sbin/windlass-stacks"
+# The exit status for a verb that the program does not have.
+UNKNOWN_VERB = 2
 User = tuple[str, str]
+# For each stack, the moment of its restored schema, or None if its jobs need not run.
+Moments = Mapping[str, int | None]
 
 
 def _user(service: Json) -> User:
@@ -34,12 +40,45 @@ def unpaused(is_affected: Callable[[User], bool]) -> set[User]:
     return {_user(service) for service in _find(is_affected) if not _is_paused(service)}
 
 
-def _stacks(*words: str) -> None:
-    """Its progress passes through. The log that it prints before an error stays out of the failure."""
-    done = subprocess.run([STACKS, *words], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
-    if done.returncode:
-        message = (b"\n" + done.stderr).partition(b"\nerror: ")[2].decode(errors="replace").strip()
-        raise Failure(message or f"windlass-stacks failed: {last_line(done.stderr)}")
+def paused_stacks() -> set[str]:
+    return {_user(service)[0] for service in _find(bool) if _is_paused(service)}
+
+
+def _tell(line: str) -> None:
+    """The operator may have lost the connection, which must not leave a stack half started."""
+    with suppress(OSError):
+        print(line, file=sys.stderr, flush=True)
+
+
+def _stacks(*words: str, tell: Callable[[str], None] = _tell) -> None:
+    """The log that it prints before an error stays out of the failure."""
+    with tempfile.TemporaryFile() as errors:
+        with subprocess.Popen([STACKS, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors) as child:
+            for line in child.stdout or ():
+                tell(line.decode(errors="replace").rstrip("\n"))
+        errors.seek(0)
+        printed = errors.read()
+    if child.returncode == UNKNOWN_VERB:
+        raise Failure("the component stacks is older than the component backups; run `windlass component update stacks`")
+    if child.returncode:
+        message = (b"\n" + printed).partition(b"\nerror: ")[2].decode(errors="replace").strip()
+        raise Failure(message or f"windlass-stacks failed: {last_line(printed)}")
+
+
+def consequences(moments: Moments) -> list[str]:
+    """For the confirmation: the runs and jobs that the restore ends, and the jobs that it runs."""
+    lines: list[str] = []
+    for stack, moment in moments.items():
+        _stacks("list-writers", stack, tell=lines.append)
+        if moment is not None:
+            _stacks("list-migrations", stack, str(moment), tell=lines.append)
+    return lines
+
+
+def end_writers(stacks: Iterable[str]) -> None:
+    """After the pause, which keeps further one-off runs from starting."""
+    for stack in stacks:
+        _stacks("end-writers", stack)
 
 
 def pause(is_affected: Callable[[User], bool]) -> None:
@@ -60,12 +99,22 @@ def admit(stack: str, servers: list[str]) -> None:
         _stacks("restart", stack, server)
 
 
-def migrate(stack: str) -> None:
-    """A job that cannot run twice must not keep a rebuild or a restore from ending."""
-    try:
-        _stacks("migrate", stack)
-    except Failure as failure:
-        print(f"warning: the restored data of {stack} may lack its newest migrations: {failure}")
+def start(moments: Moments) -> None:
+    """Resumes the stacks, and runs their jobs before their own code starts. A failed job does not keep a stack down."""
+    for stack, moment in moments.items():
+        if moment is not None:
+            _stacks("start-restored", stack, str(moment))
+    resume(lambda user: user[0] in moments)
+
+
+def start_held(stack: str, moment: int) -> None:
+    """Like `start`, but only if a rebuild has created the stack paused."""
+    _stacks("start-held", stack, str(moment))
+
+
+def require_migrated(stacks: Iterable[str]) -> None:
+    for stack in stacks:
+        _stacks("require-migrated", stack)
 
 
 def await_stack(stack: str) -> None:
@@ -77,12 +126,19 @@ def await_edges() -> None:
 
 
 @contextmanager
-def stopped(is_affected: Callable[[User], bool], *, always_resume: bool = False) -> Iterator[None]:
-    """What was paused before stays paused, and so does everything if the data is left half replaced."""
-    running = unpaused(is_affected)
+def stopped(
+    is_affected: Callable[[User], bool], moments: Moments | None = None, *, always_resume: bool = False
+) -> Iterator[None]:
+    """What was paused before stays paused, and so does everything if the data is left half replaced.
+
+    `moments` has the stacks of a restore with only this part. A restore with several has steps for their runs and jobs.
+    """
+    running, unfinished = unpaused(is_affected), paused_stacks()
     try:
         pause(is_affected)
+        end_writers(moments or {})
         yield
+        start({stack: moment for stack, moment in (moments or {}).items() if stack not in unfinished})
     except HalfReplaced as error:
         if always_resume or not running:
             raise

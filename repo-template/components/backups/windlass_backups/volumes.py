@@ -17,7 +17,7 @@ from windlass_lib.process import run
 
 from . import datasets, swarm
 from .datasets import Dataset
-from .files import stream
+from .files import live_files, stream
 from .files.order import Position, position
 from .restore.targets import Target
 from .system import Json, remove, require_room, settings, uninterrupted
@@ -112,6 +112,7 @@ def describe(dataset: Dataset, staged: Path) -> list[str]:
         raise Failure(f"{dataset.name} did not exist at that time")
     live = (entry for entry, _ in (stream.walk(path, omit=_spared(dataset, path, staged)) if path.exists() else ()))
     lines = differences(path, live, stream.manifest(staged))
+    lines += filter(None, [live_files.problem(staged)])
     return lines + [f"{service} of the stack {stack} is stopped meanwhile" for stack, service in sorted({*dataset.users})]
 
 
@@ -189,11 +190,11 @@ def stage(staged: Path, omit: Iterable[str] = ()) -> None:
     run("sync", "--file-system", staged)
 
 
-def apply(dataset: Dataset, staged: Path) -> str:
+def apply(dataset: Dataset, staged: Path, moments: swarm.Moments) -> str:
     kept = beside(locate(dataset), f"replaced-{stamp(time.time())}")
 
     def swap() -> None:
-        with swarm.stopped(lambda user: user in dataset.users) if dataset.users else nullcontext():
+        with swarm.stopped(lambda user: user in dataset.users, moments) if dataset.users else nullcontext():
             replace(dataset, staged, kept)
 
     uninterrupted(swap)

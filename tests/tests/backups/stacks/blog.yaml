@@ -22,7 +22,14 @@ services:
     entrypoint: sleep 9999
     stop_grace_period: 1s
     volumes: ["/etc/blog:/etc/blog"]
+  # Stands for a database that an application embeds. It writes each number to its log first.
+  index:
+    image: 127.0.0.1:5001/mariadb:10.11
+    entrypoint: [sh, -c, 'cd /db; : >>MANIFEST-000004; while n=$$((n + 1)); do printf %09d $$n 1<>z-log; printf %09d $$n 1<>a-table; sleep 0.01; done']
+    healthcheck: { test: "true", interval: 2s }
+    stop_signal: SIGKILL
+    volumes: ["index:/db"]
 configs:
   password: { content: "it's secret" }
   account: { content: "CREATE DATABASE my_app; GRANT ALL ON my_app.* TO app IDENTIFIED BY 'app';" }
-volumes: { data: {}, limited: {}, locked: {} }
+volumes: { data: {}, limited: {}, locked: {}, index: {} }

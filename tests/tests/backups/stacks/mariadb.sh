@@ -21,6 +21,8 @@ fill() {
         eventually prints 1 app $service 'SELECT COUNT(*) > 0 FROM debit'
     done
     container locked >locked.id
+    container index >index.id
+    head -c 50M /dev/zero >/var/lib/docker/volumes/blog_index/_data/m-large
     # It ends without closing the database, so the row is only in the log.
     python3 -c 'import os, sqlite3
 app = sqlite3.connect("/etc/blog/app.db")
@@ -34,6 +36,37 @@ migrate() {
     # Swarm has not taken the pauses for a failure.
     prints "$(cat locked.id)" container locked
 }
+
+nothing_is_paused() { prints '' docker ps --quiet --filter status=paused; }
+
+the_index_is_of_one_moment() {
+    local files ahead
+    files=$(find /srv/backups/volume/blog_index -name files | sort | tail -n 1)
+    ahead=$((10#$(cat "$files/z-log") - 10#$(cat "$files/a-table")))
+    [ $ahead = 0 ] || [ $ahead = 1 ]
+    nothing_is_paused
+    prints "$(cat index.id)" container index
+}
+
+no_kill_leaves_a_container_paused() {
+    local victim
+    for victim in caller unit; do
+        PYTHONPATH=/usr/local/lib/windlass python3 -Bc 'import signal, sys
+from windlass_backups.servers import frozen
+with frozen.paused(sys.argv[1]):
+    signal.pause()' "$(cat index.id)" &
+        keep_trying 100 0.05 prints "$(cat index.id)" docker ps --quiet --filter status=paused
+        [ $victim = caller ] || systemctl kill --signal=KILL "$(systemctl list-units --plain --no-legend 'run-*' | awk '/Pause containers/ { print $1 }')"
+        [ $victim = unit ] || kill -KILL $!
+        # Sooner than the pause would end by itself.
+        keep_trying 20 0.2 nothing_is_paused
+        kill -KILL $! 2>/dev/null || true
+    done
+}
+
+start_a_run() { windlass-stacks run blog web true sleep 9999; }
+
+no_run_is_left() { prints '' docker ps --quiet --filter label=windlass.run.stack; }
 
 damage() {
     db "UPDATE posts SET title = 'bad'; DROP TABLE files; DROP EVENT nightly; DROP USER reader; DROP ROLE readers"
@@ -64,10 +97,10 @@ databases_are_restored() {
 break_dumps() {
     inside db rm /usr/bin/mariadb-dump
     if windlass-backups dump-postgres; then false; fi
-    # Stands for a database that an application embeds.
-    touch /etc/blog/MANIFEST-000004
+    # No pause stops a writer outside of Docker.
+    systemd-run --unit=outsider sh -c 'while date +%N >/var/lib/docker/volumes/blog_index/_data/outside; do :; done'
 }
 
-drop_words() { db 'DROP TABLE words'; }
+drop_words() { systemctl stop outsider && db 'DROP TABLE words'; }
 
 words_are_restored() { eventually prints 2 db 'SELECT COUNT(*) FROM words'; }

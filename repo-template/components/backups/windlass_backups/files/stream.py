@@ -14,7 +14,7 @@ import os
 import shutil
 import stat
 import time
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,6 +28,7 @@ from .order import Cursor, position, sorted_names
 MANIFEST = "manifest.jsonl.gz"
 # This bounds the memory that a sender can make the receiver use.
 LONGEST_LINE = 1 << 18
+LONGEST_PROBLEM = 500
 # In place of a length: the receiver has this chunk.
 KNOWN_CHUNK = b"\xff" * 4
 KEPT_ATTRIBUTES = ("user.", "system.posix_acl_")
@@ -72,7 +73,7 @@ Copy = Callable[[OpenFile], Item | None]
 
 
 def walk(
-    root: Path, *, skip: tuple[str, ...] = (RESERVED,), omit: Collection[str] = (), copy: Copy = OpenFile.item
+    root: Path, *, skip: tuple[str, ...] = (RESERVED,), omit: Container[str] = (), copy: Copy = OpenFile.item
 ) -> Iterator[Item]:
     """Without names that begin with any of `skip`, and the paths in `omit`. `copy` may replace a file or leave it out."""
     is_file = stat.S_ISREG(root.lstat().st_mode)
@@ -85,7 +86,7 @@ def walk(
         os.close(parent)
 
 
-def _walk(parent: int, name: str, path: str, skip: tuple[str, ...], omit: Collection[str], copy: Copy) -> Iterator[Item]:
+def _walk(parent: int, name: str, path: str, skip: tuple[str, ...], omit: Container[str], copy: Copy) -> Iterator[Item]:
     """By descriptors, because a container may swap a folder for a link to the node's files meanwhile."""
     try:
         info = os.lstat(name, dir_fd=parent)
@@ -217,6 +218,8 @@ def _checked(line: Json, last: Json | None) -> Json:
         raise Failure("the sender's data is malformed")
     if not _may_follow(last, entry):
         raise Failure(f"the path {entry['path']!r} is refused")
+    if last is None and isinstance(line.get("problem"), str):
+        entry["problem"] = line["problem"][:LONGEST_PROBLEM]
     return entry | ({"consistent": True} if line.get("consistent") is True else {})
 
 

@@ -1,10 +1,13 @@
 """A restore of tables on a member of Galera. `stage` changes nothing that applications use, and `apply` swaps."""
 
+import gzip
 import hashlib
+import re
 import time
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import asdict
+from itertools import takewhile
 from pathlib import Path
 
 from windlass_lib.errors import Failure, NotHere
@@ -20,6 +23,9 @@ from ..units import size
 from . import backup as galera_backup, plan
 from .plan import Databases, Export
 from .swap import Outcome, Restore, Rewrite, foreign_keys, read_export
+
+# A line of CREATE TABLE in a dump.
+COLUMN = re.compile(r"  `((?:[^`]|``)+)` ")
 
 
 class Incomplete(Failure):
@@ -43,6 +49,18 @@ def _require_room(export: Export) -> None:
         raise DiskFull(f"the disk is full: each member needs {size(export.needed_room)} above its reserve, but {members}")
 
 
+def _outdated_columns(target: Target, files: Path) -> list[str]:
+    """The database's record of its migrations stays as it is, so no migration would alter a single table again."""
+    where = f"table_schema = {text(target.database)} AND table_name = {text(target.table)}"
+    live = {name for (name,) in GALERA.select("column_name", f"information_schema.columns WHERE {where}")}
+    with gzip.open(files / "tables.sql.gz", "rt", encoding="utf-8", errors="replace") as script:
+        definition = takewhile(lambda line: not line.startswith(")"), script)
+        saved = {found[1].replace("``", "`") for line in definition if (found := COLUMN.match(line))}
+    lost = ", ".join(sorted(live - saved))
+    advice = f"No migration adds them again. To keep them, restore the database with `--as {target.database}_old` instead"
+    return [f"{target.name} LOSES the columns {lost}. {advice}"] if saved and lost else []
+
+
 def describe(target: Target, files: Path) -> list[str]:
     database, export, live = target.database, read_export(files), GALERA.tables(target.database)
     _require_room(export)
@@ -51,7 +69,7 @@ def describe(target: Target, files: Path) -> list[str]:
     lines = plan.preview(database, rows, export, plan.displaced_views(live, list(export.tables)))
     for key in plan.orphaned_keys(database, replaced, export, foreign_keys(GALERA)):
         lines.append(f"{Table(key.schema, key.table)} loses its foreign key to {Table(database, key.parent)}")
-    return lines
+    return lines + (_outdated_columns(target, files) if target.table else [])
 
 
 def _record(files: Path) -> Path:

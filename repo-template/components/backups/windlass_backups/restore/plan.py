@@ -1,7 +1,7 @@
 """Orders the steps of a restore with several parts, in the form that `windlass run` reads from `input.plan`. No I/O."""
 
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from enum import StrEnum, auto
 
 from ..system import Json
@@ -11,11 +11,13 @@ from .targets import Kind, Target
 
 class Verb(StrEnum):
     RECEIVE = auto()
+    # Lists the runs and jobs that the restore ends, and the jobs that it runs.
+    PREVIEW = auto()
     STAGE = auto()
     PAUSE = auto()
     SWAP = auto()
     RESUME = auto()
-    MIGRATE = auto()
+    REQUIRE_MIGRATED = auto()
     AWAIT = auto()
     ANNOUNCE = auto()
     CHECK = auto()
@@ -24,6 +26,9 @@ class Verb(StrEnum):
     REQUIRE_UNCHANGED = auto()
     UNDO_PAUSE = auto()
     # Only in a rebuild.
+    REQUIRE_REBUILD = auto()
+    START_SERVERS = auto()
+    START_HELD = auto()
     ADMIT = auto()
     RECORD = auto()
     DUMP = auto()
@@ -43,6 +48,8 @@ class Step:
     stop: int | None = None
     # For RECEIVE under another name: whose backup it is.
     source: str = ""
+    # For PREVIEW and RESUME: the stacks whose jobs run, each with the moment of its restored schema.
+    moments: dict[str, int] = field(default_factory=dict)
 
     @staticmethod
     def parse(text: str) -> "Step":
@@ -50,7 +57,7 @@ class Step:
 
     def on(self, nodes: list[str], on_failure: str, on_each: bool = False) -> Json:
         # A node with an earlier release refuses keys that it does not know.
-        value = {key: item for key, item in asdict(self).items() if item or key != "source"}
+        value = {key: item for key, item in asdict(self).items() if item or key not in ("source", "moments")}
         return {"value": json.dumps(value), "nodes": nodes, "on_each": on_each, "on_failure": on_failure}
 
 
@@ -81,18 +88,20 @@ def _standing(names: list[str], failed: int) -> str:
 
 def awaiting(stacks: list[str], managers: list[str]) -> list[Json]:
     failure = f"The data is restored, but {' or '.join(stacks)} is not healthy yet; see `windlass status`."
-    steps = [Step(Verb.AWAIT, stacks).on(managers, failure, on_each=True), Step(Verb.ANNOUNCE, stacks).on(managers, failure)]
+    steps = [
+        Step(Verb.REQUIRE_MIGRATED, stacks).on(managers, "The data is restored, but its schema may be outdated."),
+        Step(Verb.AWAIT, stacks).on(managers, failure, on_each=True),
+        Step(Verb.ANNOUNCE, stacks).on(managers, failure),
+    ]
     return steps if stacks else []
 
 
-def resuming(stacks: list[str], managers: list[str]) -> list[Json]:
-    return [Step(Verb.RESUME, stacks).on(managers, _down(stacks) + "The data is restored.")] if stacks else []
+def previewing(stacks: list[str], moments: dict[str, int], managers: list[str]) -> list[Json]:
+    return [Step(Verb.PREVIEW, stacks, moments=moments).on(managers, "Nothing was changed.")] if stacks else []
 
 
-def migrating(parts: list[Part], stacks: list[str], managers: list[str]) -> list[Json]:
-    """A stack that gets the database of another may run a newer release than that one."""
-    is_due = stacks and any(part.source and part.target.kind is not Kind.FILES for part in parts)
-    return [Step(Verb.MIGRATE, stacks).on(managers, "The migrations have not run.", on_each=True)] if is_due else []
+def resuming(stacks: list[str], moments: dict[str, int], managers: list[str]) -> list[Json]:
+    return [Step(Verb.RESUME, stacks, moments=moments).on(managers, _down(stacks) + "The data is restored.")] if stacks else []
 
 
 def undoing_pause(parts: list[Part], stacks: list[str], managers: list[str]) -> list[Json]:

@@ -16,12 +16,12 @@ from ..store import sandbox, store
 from ..system import Json, read_json, reading, settings
 from ..units import moment
 from ..wal import pull as wal_pull
-from . import choice, defined, plan as restore_plan, recovery
+from . import choice, defined, migrations, plan as restore_plan, recovery
 from .choice import Choice, History, NoLoss, Point, Refusal, Request
 from .plan import Part
 from .targets import Keyword, Kind, Target, by_any_name, parse_until
 
-# The files of a running database are a last resort, so its dumps must have failed for this long.
+# No drill has started a database from its files, which are a last resort. Its dumps must have failed for this long.
 STALE_DUMP = 24 * 3600
 
 
@@ -103,7 +103,7 @@ class Search:
                 inside = [folder for folder, name in volume.databases.items() if name == target.name]
                 copies = _containing(replace(self, until=self.limit or Keyword.LATEST).points(files), inside)
                 if _newest(copies) > _newest(found[target]) + STALE_DUMP:
-                    tell(f"{target.name} has no recent dump. {volume.name} was copied while the database ran, and may not start.")
+                    tell(f"{target.name} has no recent dump. Its files are restored from {volume.name} instead.")
                     del found[target]
                     found[files] = _containing(self.points(files), inside)
         return found
@@ -192,13 +192,25 @@ def _catch_up(targets: list[Target], search: Search) -> None:
             tell(f"They cannot be pulled: {error}")
 
 
+def moments_of(parts: list[Part], stacks: list[str]) -> dict[str, int]:
+    """Of the stacks whose jobs must run."""
+    found = {}
+    for stack in stacks:
+        own = [part for part in parts if part.target.kind is Kind.FILES or stack in users_of([part.target])]
+        restored = [(part.target, migrations.FOREIGN if part.source else part.choice.time) for part in own]
+        if (time := migrations.moment(stack, restored)) is not None:
+            found[stack] = time
+    return found
+
+
 def while_stopped(parts: list[Part], stacks: list[str], again: str = "") -> list[Json]:
     managers = settings("restore")["managers"]
     if stacks:
         tell(f"Stopped while the data is replaced: {', '.join(stacks)}.")
-    start = [*restore_plan.resuming(stacks, managers), *restore_plan.migrating(parts, stacks, managers)]
-    start += restore_plan.awaiting(stacks, managers)
+    moments = moments_of(parts, stacks)
+    start = [*restore_plan.resuming(stacks, moments, managers), *restore_plan.awaiting(stacks, managers)]
     replacing, *rest = restore_plan.together(parts, stacks, managers, start, again)
+    replacing["prepare"] += restore_plan.previewing(stacks, moments, managers)
     return [replacing | {"recover": restore_plan.undoing_pause(parts, stacks, managers)}, *rest]
 
 
@@ -209,10 +221,13 @@ def single_part(target: Target, search: Search) -> Part:
         raise Failure("no node has the role postgresql. A server in a container is named postgres/STACK_SERVICE")
     _catch_up([target], search)
     request = Request(target, search.until, search.node)
-    point = choice.choose_point(request, recovery.candidates(request, recovery.histories(request)))
+    found = recovery.candidates(request, recovery.histories(request))
+    point = choice.choose_point(request, found)
     if isinstance(point, Refusal):
         raise Failure(str(point))
-    return Part(target, nodes_of(target), Choice(point, point.as_of(search.limit), search.limit))
+    recovery.name_newer_member(request, point, found)
+    time = point.start if search.until is Keyword.DUMP else point.as_of(search.limit)
+    return Part(target, nodes_of(target), Choice(point, time, search.limit))
 
 
 def stack_parts(stack: str, targets: list[Target], search: Search, heading: str) -> list[Part]:
@@ -275,6 +290,11 @@ def plan(what: str, until: str, node: str) -> None:
         if stack := stack_named(target, search):
             print(json.dumps({"groups": _of_stack(stack, search)}))
             return
+        if target.kind is Kind.TABLES and not target.table and (stacks := users_of([target])):
+            print(json.dumps({"groups": while_stopped([single_part(target, search)], stacks)}))
+            return
+    # No health check tells whether one restored table fits the others, so nothing calls its stacks healthy.
+    stacks = [] if target.kind is Kind.TABLES else users_of([target])
     # Optional, because the stack may need a further restore before it works.
-    waiting = {"run": restore_plan.awaiting(users_of([target]), settings("restore")["managers"]), "optional": True}
+    waiting = {"run": restore_plan.awaiting(stacks, settings("restore")["managers"]), "optional": True}
     print(json.dumps({"plain": True, "groups": [waiting]}))

@@ -13,7 +13,7 @@ from ..datasets import Dataset
 from ..store import dispatch, rebuilds, reports, store
 from ..store.store import Series
 from ..system import ETC, STATE, Json, read_json, reading, save_json, settings
-from . import defined, plan as restore_plan, planner
+from . import defined, migrations, plan as restore_plan, planner
 from .plan import Step, Verb
 from .planner import Search, nodes_of, parts_of, tell
 from .targets import Kind, Target, parse_until
@@ -115,20 +115,37 @@ def _restoring(stacks: list[str], targets: list[Target], search: Search, absent:
         if target in absent or backups.get(target) == []:
             tell(f"    {target.name} has NO BACKUP, and stays empty")
     record = Step(Verb.RECORD, [target.name for target in targets]).on([settings()["name"]], "The progress was not recorded.")
-    afterwards = [record, *restore_plan.resuming(stacks, managers)]
-    if stacks and not rejoining:
-        afterwards.append(Step(Verb.MIGRATE, stacks).on(managers, "The migrations have not run.", on_each=True))
+    # The jobs of a stack that was created paused have not run at all.
+    moments = dict.fromkeys(stacks, migrations.PRESENT) | planner.moments_of(parts, stacks)
+    afterwards = [record, *restore_plan.resuming(stacks, moments, managers)]
     if not parts:
         # The owner decides whether a stack starts empty, or mounts the store's disk and repeats the command.
         return [] if rejoining and targets else [{"run": afterwards}]
+    dumped = [part.target.name for part in parts if part.target.kind is Kind.DUMP]
     if not (rejoining and stacks):
-        return restore_plan.together(parts, stacks, managers, afterwards)
+        servers = [{"run": [Step(Verb.START_SERVERS, dumped).on(managers, "The database servers were not started.")]}]
+        return [*(servers if dumped else []), *restore_plan.together(parts, stacks, managers, afterwards)]
     admit = Step(Verb.ADMIT, stacks).on(rejoining, "The stack cannot start on the new machine.", on_each=True)
     afterwards += restore_plan.awaiting(stacks, rejoining)
     # A dump needs its server first.
-    if any(part.target.kind is Kind.DUMP for part in parts):
+    if dumped:
         return [{"run": [admit]}, *restore_plan.together(parts, stacks, rejoining, afterwards)]
     return restore_plan.together(parts, stacks, rejoining, [admit, *afterwards])
+
+
+def _pausing(rebuild: Rebuild, stacks: list[str], managers: list[str]) -> list[Json]:
+    """An empty application must not take orders, or offer its installer."""
+    failure, lost = "The stacks were not stopped.", [node for node in settings()["members"] if node in rebuild.lost]
+    steps = [Step(Verb.REQUIRE_REBUILD, []).on(lost, failure), Step(Verb.PAUSE, stacks).on(managers, failure)]
+    return [{"run": steps}] if stacks and managers else []
+
+
+def _early(rebuild: Rebuild, search: Search) -> list[Json]:
+    """The stacks of a swarm that has survived stop before their lost database is bootstrapped empty."""
+    surviving = [node for node in settings("restore")["managers"] if node not in rebuild.lost]
+    due = {stack: rebuild.due(parts_of(stack)) for stack in datasets.stacks()}
+    stacks = [stack for stack, targets in due.items() if any(it.kind in (Kind.TABLES, Kind.DATABASE) for it in targets)]
+    return [*_pausing(rebuild, stacks, surviving), *_folders(rebuild, search)]
 
 
 def _folders(rebuild: Rebuild, search: Search) -> list[Json]:
@@ -151,14 +168,15 @@ def _everything(rebuild: Rebuild, search: Search) -> list[Json]:
     absent = {*defined.in_galera().values(), *defined.in_postgresql().values()} - {*databases}
     of_stacks = {stack: rebuild.due(parts_of(stack)) for stack in datasets.stacks() if rebuild.affects(parts_of(stack))}
     others = [*databases, *(Target(dataset.name) for dataset in rebuild.datasets() if dataset.kind == "folder")]
-    groups = []
-    # An empty application must not take orders, or offer its installer, during the transfers.
-    if not rebuild.rejoining and (empty := [stack for stack, targets in of_stacks.items() if targets]):
-        groups.append({"run": [Step(Verb.PAUSE, empty).on(settings("restore")["managers"], "The stacks were not stopped.")]})
+    managers = settings("restore")["managers"]
+    # A new swarm has created them paused, but the owner may have started one since.
+    groups = [] if rebuild.rejoining else _pausing(rebuild, [stack for stack, due in of_stacks.items() if due], managers)
     # First, because a stack may use them without naming them.
     for target in rebuild.due(others):
         if not any(target in targets for targets in of_stacks.values()):
             groups += _restoring([], [target], search, absent, rebuild.rejoining)
+    if {*managers} & {*rebuild.lost} and (without_data := [stack for stack in datasets.stacks() if stack not in of_stacks]):
+        groups.append({"run": [Step(Verb.START_HELD, without_data).on(managers, "The stacks without data were not started.")]})
     for stacks, targets in restore_plan.applications(of_stacks):
         groups += _restoring(stacks, targets, search, absent, rebuild.rejoining)
     return groups
@@ -185,6 +203,6 @@ def plan(phase: str, until: str, *lost: str) -> None:
     search = Search(parse_until(until), before=min(rebuild.lost.values()))
     search.refuse_dump()
     _require_backups(rebuild, search)
-    phases = {"plan": _preview, "early": _folders, "late": _everything, "finish": _finishing}
+    phases = {"plan": _preview, "early": _early, "late": _everything, "finish": _finishing}
     with reading("store"):
         print(json.dumps({"groups": phases[phase](rebuild, search)}))

@@ -98,6 +98,13 @@ def _send(what: str, point: Point, stop: int | None, dump_only: bool = False) ->
         stream.send(sys.stdout.buffer, header, stream.walk(folder))
 
 
+def name_newer_member(request: Request, point: Point, found: list[Point]) -> None:
+    newest = max(found, key=lambda other: other.end)
+    if point.chain and request.limit is None and newest.end > point.end:
+        member = newest.snapshot.facts["node"]
+        print(f"Using the writer's backup. `--from {member}` reaches {moment(newest.end)}.", file=sys.stderr)
+
+
 def extract(what: str, until: str, node: str) -> None:
     request = Request(Target(what), parse_until(until), node)
     if request.target.kind is Kind.GALERA_NODE:
@@ -110,10 +117,7 @@ def extract(what: str, until: str, node: str) -> None:
             if isinstance(point, Refusal):
                 raise Failure(str(point))
             held.enter_context(holding(point.snapshot.path))
-        newest = max(found, key=lambda other: other.end)
-        if point.chain and request.limit is None and newest.end > point.end:
-            member = newest.snapshot.facts["node"]
-            print(f"Using the writer's backup. `--from {member}` reaches {moment(newest.end)}.", file=sys.stderr)
+        name_newer_member(request, point, found)
         _send(what, point, request.limit, request.until is Keyword.DUMP)
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from windlass_lib.errors import Failure, NotHere, printable
 from windlass_lib.process import run
 
-from .. import datasets, volumes
+from .. import datasets, swarm, volumes
 from ..copies import commands as copy_commands, containers, galera as galera_copies
 from ..files import stream
 from ..galera import restore as galera_restore
@@ -17,7 +17,7 @@ from ..servers import servers
 from ..system import PROGRAM, STATE, Json, lock, read_json, remove, save_json, settings
 from ..units import moment
 from ..wal import restore as wal_restore
-from . import defined, survivors
+from . import defined, migrations, survivors
 from .targets import Kind, Target
 
 
@@ -99,8 +99,10 @@ def _describe(target: Target, folder: Path, source: str) -> list[str]:
     return volumes.describe(volumes.of(target), folder)
 
 
-def prepare(what: str, run_id: str, lifetime: str = "6h", only_if_lost: bool = False, source: str = "") -> None:
-    """With a source, `what` gets the backup of that other name."""
+def prepare(
+    what: str, run_id: str, lifetime: str = "6h", only_if_lost: bool = False, source: str = "", is_alone: bool = True
+) -> None:
+    """With a source, `what` gets the backup of that other name. Unless it is alone, other steps see to its stacks."""
     target = Target(what)
     folder, record = _staging_folder(target), _record(target)
     STATE.mkdir(exist_ok=True)
@@ -117,10 +119,14 @@ def prepare(what: str, run_id: str, lifetime: str = "6h", only_if_lost: bool = F
             sys.stdin.buffer.read(1)
             is_skipped = only_if_lost and survivors.has_data(target, header["time"], count)
             lines = ["it has its data already, and is left alone"] if is_skipped else _describe(target, folder, source)
+            has_stacks = is_alone and target.kind in (Kind.DUMP, Kind.FILES)
+            moments = migrations.of_one(target, int(header["time"])) if has_stacks else {}
+            lines += swarm.consequences(moments)
         except BaseException:
             _discard(record)
             raise
-        save_json(record, {"folder": str(folder), "run": run_id, "what": what, "is_skipped": is_skipped, "source": source})
+        pending = {"what": what, "is_skipped": is_skipped, "source": source, "moments": moments}
+        save_json(record, {"folder": str(folder), "run": run_id} | pending)
     run("systemd-run", "--collect", f"--on-active={lifetime}", PROGRAM, "discard", run_id)
     subject = f"{what} gets {source}" if source else what
     heading = f"{subject} as of {moment(header['time'])}, from the backup of {header['node']}:"
@@ -167,9 +173,9 @@ def swap(what: str, run_id: str) -> None:
             elif target.kind is Kind.DUMP and target.inner:
                 kept = containers.apply(Target(source).database, target, folder / "files")
             elif target.kind is Kind.DUMP:
-                kept = servers.apply(datasets.find(what), folder / "files")
+                kept = servers.apply(datasets.find(what), folder / "files", pending.get("moments", {}))
             else:
-                kept = volumes.apply(volumes.of(target), folder)
+                kept = volumes.apply(volumes.of(target), folder, pending.get("moments", {}))
         except galera_restore.Incomplete as error:
             kept, pending["omissions"] = "It is INCOMPLETE.", str(error)
         survivors.note_restore(target)
@@ -186,10 +192,11 @@ def require_unchanged(what: str, run_id: str) -> None:
 
 
 def require_complete(what: str, run_id: str) -> None:
-    """Apart from `swap`, so that an omitted table does not keep the stack down."""
+    """Apart from `swap`, so that an omitted table or a failed job does not keep the stack down."""
     with _received(Target(what), run_id) as (_, pending):
         if "omissions" in pending:
             raise Failure(pending["omissions"])
+        swarm.require_migrated(pending.get("moments", {}))
 
 
 def apply(what: str, run_id: str) -> None:

@@ -1,14 +1,16 @@
 """Carries out one step of a plan from `restore_plan`."""
 
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 
-from windlass_lib.errors import Failure
+from windlass_lib.errors import Failure, printable
 from windlass_lib.process import run
 
 from .. import datasets, swarm, volumes
 from ..system import PROGRAM, STATE, read_json, save_json, settings, uninterrupted
-from . import recovery, restore, survivors
+from . import migrations, recovery, restore, survivors
 from .plan import Step, Verb
 from .rebuild import Rebuild
 from .targets import Keyword
@@ -25,7 +27,8 @@ PAUSED = STATE / "paused.json"
 
 
 def send(value: str, until: str = "") -> None:
-    recovery.extract_planned(Step.parse(value), dump_only=until == Keyword.DUMP.value)
+    if (step := Step.parse(value)).verb == Verb.RECEIVE:
+        recovery.extract_planned(step, dump_only=until == Keyword.DUMP.value)
 
 
 def _stopping(stacks: list[str]) -> Callable[[swarm.User], bool]:
@@ -44,7 +47,14 @@ def _undo_pause(stacks: list[str], run_id: str) -> None:
 def resume(*stacks: str) -> None:
     if unknown := {*stacks} - {*datasets.stacks()}:
         raise Failure(f"there is no stack {min(unknown)}")
-    uninterrupted(lambda: swarm.resume(lambda user: user[0] in stacks))
+    # Nothing tells how far the unfinished restore has come.
+    moments = {stack: migrations.FOREIGN for stack in stacks if stack in swarm.paused_stacks()}
+    uninterrupted(lambda: swarm.start(moments))
+    swarm.require_migrated(stacks)
+
+
+def _moments(step: Step) -> swarm.Moments:
+    return {stack: step.moments.get(stack) for stack in step.names}
 
 
 def of_restore(value: str, run_id: str) -> int:
@@ -52,18 +62,23 @@ def of_restore(value: str, run_id: str) -> int:
     match verb := Verb(step.verb):
         case Verb.RECEIVE:
             # The other parts may take days to arrive.
-            restore.prepare(step.names[0], run_id, "7d", source=step.source)
+            restore.prepare(step.names[0], run_id, "7d", source=step.source, is_alone=False)
+        case Verb.PREVIEW:
+            # Windlass also runs the input of this step. It is empty, but must be read.
+            sys.stdin.read()
+            for line in swarm.consequences(_moments(step)):
+                print(printable(line))
         case Verb.PAUSE:
             STATE.mkdir(exist_ok=True)
             save_json(PAUSED, {"run": run_id, "users": sorted(swarm.unpaused(_stopping(step.names)))})
             swarm.pause(_stopping(step.names))
+            swarm.end_writers(step.names)
         case Verb.UNDO_PAUSE:
             _undo_pause(step.names, run_id)
         case Verb.RESUME:
-            resume(*step.names)
-        case Verb.MIGRATE:
-            for stack in step.names:
-                swarm.migrate(stack)
+            uninterrupted(lambda: swarm.start(_moments(step)))
+        case Verb.REQUIRE_MIGRATED:
+            swarm.require_migrated(step.names)
         case Verb.AWAIT:
             for stack in step.names:
                 swarm.await_stack(stack)
@@ -94,11 +109,18 @@ def _keeping_owner(name: str) -> Iterator[None]:
 
 def of_rebuild(value: str, run_id: str, *lost: str) -> int:
     step = Step.parse(value)
-    if step.verb in (Verb.RECEIVE, Verb.PAUSE, Verb.ADMIT):
+    if step.verb in (Verb.RECEIVE, Verb.REQUIRE_REBUILD, Verb.START_SERVERS, Verb.ADMIT):
         survivors.require_rebuild()
     match Verb(step.verb):
         case Verb.RECEIVE:
-            restore.prepare(step.names[0], run_id, "7d", only_if_lost=True)
+            restore.prepare(step.names[0], run_id, "7d", only_if_lost=True, is_alone=False)
+        case Verb.REQUIRE_REBUILD:
+            pass
+        case Verb.START_SERVERS:
+            swarm.resume({datasets.find(name).users[0] for name in step.names}.__contains__)
+        case Verb.START_HELD:
+            for stack in step.names:
+                uninterrupted(partial(swarm.start_held, stack, migrations.PRESENT))
         case Verb.SWAP if step.names[0].startswith("folder/"):
             with _keeping_owner(step.names[0]):
                 restore.swap(step.names[0], run_id)

@@ -58,7 +58,7 @@ def covered(volume: Dataset) -> list[str]:
 
 
 def fallback(dataset: Dataset, files: Path) -> Dataset | None:
-    """The volume to pull as well, because an unsafe copy is better than none."""
+    """The volume to pull as well, because an untested copy is better than none."""
     volume = datasets.volume_of(dataset)
     return volume if _keeps_failing(files) and "." in volume.databases and not datasets.is_excluded(volume.name) else None
 
@@ -69,7 +69,7 @@ def problem(files: Path) -> str | None:
         return None
     failure = read_json(files / FAILURE)
     if _keeps_failing(files):
-        return f"UNSAFE: its volume is copied in use, because the dump fails: {failure['error']}"
+        return f"only its files are backed up, because the dump fails: {failure['error']}"
     return f"the newest dump failed its test: {failure['error']}" if dumps(files)[-1].name >= failure["began"] else None
 
 

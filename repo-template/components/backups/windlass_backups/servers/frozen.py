@@ -5,37 +5,49 @@ import stat
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 
+from windlass_lib import docker
 from windlass_lib.errors import Failure, last_line
 
-from ..system import chunks, require_room
+from ..system import chunks, lock, require_room
 
 LONGEST_PAUSE = 10
-# A process of its own resumes the container, also if this program is killed.
-PAUSE = """
-trap '' HUP INT PIPE TERM
-docker pause "$1" || exit
-read -r -t "$2"
-status=$?
-docker unpause "$1" && exit $status
-"""
+# It succeeds only if its input ends the pause in time.
+PAUSE = f'docker pause "$@" && read -r -t {LONGEST_PAUSE}'
 TOO_SLOW = f"its changed files cannot be copied in a pause of {LONGEST_PAUSE} seconds"
 Version = tuple[int, int, int] | None
 
 
+def turn() -> AbstractContextManager[object]:
+    """One pause at a time, because the end of one would also end another of the same container."""
+    return lock("pause")
+
+
 @contextmanager
-def _paused(container: str) -> Iterator[None]:
-    command, pipe = ["bash", "-c", PAUSE, "bash", container, str(LONGEST_PAUSE)], subprocess.PIPE
+def paused(*containers: str) -> Iterator[None]:
+    """In a unit of its own, so that systemd resumes the containers whichever process is killed."""
+    options = ["--quiet", "--collect", "--pipe", "--description=Pause containers for a backup"]
+    options.append(f"--property=ExecStopPost=-docker unpause {' '.join(containers)}")
+    command, pipe = ["systemd-run", *options, "bash", "-c", PAUSE, "bash", *containers], subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=True) as child:
         assert child.stdout
-        if not child.stdout.readline():
+        if not all(child.stdout.readline() for _ in containers) or not all(map(_is_paused, containers)):
             raise Failure(f"docker pause failed: {last_line(child.communicate()[1])}")
-        yield
+        try:
+            yield
+        except BaseException:
+            child.communicate()
+            raise
         child.communicate(b"\n")
     if child.returncode:
         raise Failure(TOO_SLOW)
+
+
+def _is_paused(container: str) -> bool:
+    """After a failure, the lines that were read are those of `docker unpause`."""
+    return bool(docker.call("GET", f"/containers/{container}/json")["State"]["Paused"])
 
 
 def _refuse(error: OSError) -> None:
@@ -86,7 +98,7 @@ def copy(container: str, source: Path, target: Path, reserve: int) -> None:
             start = time.monotonic()
             known = mirror(folder, target, known, reserve)
             if time.monotonic() - start < LONGEST_PAUSE / 2:
-                with _paused(container):
+                with turn(), paused(container):
                     mirror(folder, target, known, reserve)
                 return
         raise Failure(TOO_SLOW)

@@ -208,14 +208,14 @@ def _as_superuser(dataset: Dataset) -> Iterator[Engine]:
         connect(dataset)
 
 
-def apply(dataset: Dataset, files: Path) -> str:
+def apply(dataset: Dataset, files: Path, moments: swarm.Moments) -> str:
     prefix = plan.kept_prefix(time.time())
     servers = [other.users[0] for other in datasets.defined() if other.is_dumped]
 
     def swap() -> None:
         with (
             lock(LOCK),
-            swarm.stopped(lambda user: plan.is_stopped(dataset.users[0], user, servers)),
+            swarm.stopped(lambda user: plan.is_stopped(dataset.users[0], user, servers), moments),
             _as_superuser(dataset) as server,
         ):
             server.replace(files, prefix)

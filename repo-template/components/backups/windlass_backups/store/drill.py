@@ -51,9 +51,8 @@ def _replay(series: Series, snapshot: Snapshot) -> str:
 def _test(dataset: Dataset, series: Series, snapshot: Snapshot, comparison: Comparison) -> str:
     verify(snapshot)
     found, result = points(snapshot), "all files match their checksums"
-    unsafe = live_files.databases(dataset, snapshot.path) if dataset.kind in ("volume", "folder") else []
-    if unsafe:
-        result += f"; {live_files.warning(unsafe)}"
+    if dataset.kind in ("volume", "folder") and (problem := live_files.problem(snapshot.path)):
+        raise Failure(problem)
     if dataset.is_dumped:
         if problem := dumps.problem(snapshot.files):
             raise Failure(problem)
@@ -72,7 +71,7 @@ def _test(dataset: Dataset, series: Series, snapshot: Snapshot, comparison: Comp
             comparison.tables_of[dataset.nodes[0]] = tables
     if found[-1].has_wal:
         result = _replay(series, snapshot)
-    record = {"snapshot": snapshot.time, "data": verified, "unsafe": unsafe, "uncompared": uncompared}
+    record = {"snapshot": snapshot.time, "data": verified, "uncompared": uncompared}
     save_json(series.path / "drill.json", record)
     return f"as of {moment(verified)}, {result}"
 

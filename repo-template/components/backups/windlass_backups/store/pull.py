@@ -14,7 +14,7 @@ from windlass_lib.errors import Failure
 from .. import space
 from ..datasets import Dataset
 from ..errors import EXPECTED, DiskFull
-from ..files import inventory, stream
+from ..files import inventory, live_files, stream
 from ..files.order import position
 from ..galera.chains import chains
 from ..servers import dumps
@@ -149,9 +149,12 @@ def _pull(dataset: Dataset) -> str:
                 raise
     if dataset.kind == "galera":
         _check_logs(Series(dataset.name))
+    # The snapshot stays, for the volume's other files.
+    if dataset.kind in ("volume", "folder") and (unsafe := live_files.failure(Series(dataset.name).snapshots()[-1].path)):
+        raise Failure(unsafe)
     if dataset.is_dumped and (volume := dumps.fallback(dataset, Series(dataset.name).snapshots()[-1].files)):
         with lock(f"pull.{volume.name}"):
-            return f"{result}; its dumps fail, so {volume.name} was copied in use: {pull(volume)}"
+            return f"{result}; its dumps fail, so {volume.name} was copied instead: {pull(volume)}"
     return result
 
 

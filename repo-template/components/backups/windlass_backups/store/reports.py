@@ -39,7 +39,7 @@ def _matching(pattern: str) -> list[Series]:
 
 def show(pattern: str) -> None:
     remarks = {
-        dataset.name: f"; UNSAFE copies of the files of {dataset.databases['.']}" if "." in dataset.databases else ""
+        dataset.name: f"; untested copies of the files of {dataset.databases['.']}" if "." in dataset.databases else ""
         for dataset in datasets.restorable()
     }
     with reading("store"):
@@ -48,8 +48,7 @@ def show(pattern: str) -> None:
         for series in _matching(pattern):
             snapshots, spans, drill = series.snapshots(), _spans(series), series.record("drill")
             facts = [counted(len(snapshots), "snapshot"), *(size(it.facts["size"]) for it in snapshots[-1:])]
-            verdict = "files intact" if drill.get("unsafe") else "verified"
-            facts.append(f"{verdict} as of {moment(drill['data'])}" if drill else "never verified")
+            facts.append(f"verified as of {moment(drill['data'])}" if drill else "never verified")
             if dispatch.is_running(series.name):
                 facts.append("being pulled")
             print(f"{series.name}: {', '.join(facts)}" + remarks.get(series.name, "; no longer backed up"))
@@ -57,8 +56,8 @@ def show(pattern: str) -> None:
                 print(f"    {moment(start)}" + (f" to {moment(end)}" if end > start else ""))
             if uncompared := drill.get("uncompared"):
                 print(f"    Not compared: {printable(', '.join(uncompared))}")
-            if unsafe := drill.get("unsafe"):
-                print(f"    {printable(live_files.warning(unsafe))}")
+            if snapshots and (unsafe := live_files.failure(snapshots[-1].path)):
+                print(f"    {printable(unsafe)}")
             if snapshots and snapshots[-1].kind in datasets.ENGINES and (problem := dumps.problem(snapshots[-1].files)):
                 print(f"    {printable(problem)}")
             if gap := series.record("gap"):
@@ -116,7 +115,6 @@ def age(of: str) -> int:
         "too old": late,
         "none yet": missing,
         "some tables not compared": [name for name, drill in drills.items() if drill.get("uncompared")],
-        "unsafe": [name for name, drill in drills.items() if drill.get("unsafe")],
     }
     remarks = [f"{what} for {', '.join(names)}" for what, names in remarkable.items() if names]
     print(min(filter(None, times.values()), default="never"), *(["; ".join(remarks)] if remarks else []), sep=": ")
