@@ -1,11 +1,13 @@
 """What the store tells people and `windlass status`."""
 
 import time
+from contextlib import suppress
 from fnmatch import fnmatchcase
 
 from windlass_lib.errors import Failure, printable
 
 from .. import datasets, offsite
+from ..errors import EXPECTED
 from ..files import live_files
 from ..restore.choice import LogsHaveGap
 from ..restore.recovery import points
@@ -56,8 +58,10 @@ def show(pattern: str) -> None:
                 print(f"    {moment(start)}" + (f" to {moment(end)}" if end > start else ""))
             if uncompared := drill.get("uncompared"):
                 print(f"    Not compared: {printable(', '.join(uncompared))}")
-            if snapshots and (unsafe := live_files.failure(snapshots[-1].path)):
-                print(f"    {printable(unsafe)}")
+            # The drill reports a damaged manifest, which must not hide the other backups.
+            with suppress(*EXPECTED):
+                if snapshots and (unsafe := live_files.failure(snapshots[-1].path)):
+                    print(f"    {printable(unsafe)}")
             if snapshots and snapshots[-1].kind in datasets.ENGINES and (problem := dumps.problem(snapshots[-1].files)):
                 print(f"    {printable(problem)}")
             if gap := series.record("gap"):
