@@ -1,14 +1,14 @@
 """How logs are kept, searched and merged."""
 
-import json
 import os
 import random
 import tempfile
 from pathlib import Path
 from unittest import mock
 
+from log_fixture import record
 from stacks_fixture import NODE, Tables
-from windlass_stacks.log_archive import archive, files, quota_plan, search, search_plan
+from windlass_stacks.log_archive import archive, files, known_secrets, quota_plan, search, search_plan
 from windlass_stacks.log_archive.archive import Container
 from windlass_stacks.log_archive.quota_plan import Gap, LogFile, Loss
 from windlass_stacks.log_archive.search_plan import SECOND, Entry, Origin, Query, Segment, Versions
@@ -18,9 +18,7 @@ DAY = 86400 * SECOND
 
 
 def line(second: int, text: str) -> bytes:
-    """As Docker writes it."""
-    record = {"log": f"{text}\n", "stream": "stdout", "time": f"{search_plan.format_time(second * SECOND)}.5Z"}
-    return json.dumps(record, ensure_ascii=False, separators=(",", ":")).translate(search_plan.HTML_ESCAPES).encode() + b"\n"
+    return record(f"{text}\n".encode(), second)
 
 
 class Searches(Tables):
@@ -137,6 +135,9 @@ class Archive(Tables):
         self.enterContext(mock.patch.multiple(archive, DOCKER=docker, ROOT=docker / "logs", LOCK=docker / "lock"))
         self.enterContext(mock.patch.multiple(archive, node=lambda: NODE, stack_names=lambda: ["shop"]))
         self.enterContext(mock.patch.object(Container, "origin", lambda _: WEB))
+        self.secrets: dict[str, str] = {}
+        self.enterContext(mock.patch.object(archive, "secret_names", lambda _: self.secrets))
+        self.enterContext(mock.patch.object(known_secrets, "AGENT_RELEASES", docker / "releases"))
         self.web = Container("a" * 64, "shop", "web", "running")
         self.web.log.parent.mkdir(parents=True)
         self.now = int(self.web.log.parent.stat().st_mtime)
@@ -150,7 +151,7 @@ class Archive(Tables):
         self.web.log.write_bytes(line(self.now - 100, text))
 
     def texts(self, tail: int = 0) -> list[str]:
-        return [entry.text for entry in search._archived(Query("shop", tail=tail))]
+        return [entry.text for entry in search._archived(Query("shop", tail=tail), archive.masks("shop", self.secrets))]
 
     def test_lines_outlive_rotation_and_container_until_they_are_old(self) -> None:
         for text in "abcde":
@@ -164,6 +165,49 @@ class Archive(Tables):
             os.utime(path, (0, self.now - 15 * 86400))
         archive.prune()
         self.assertEqual(list(archive.ROOT.iterdir()), [])
+
+    def test_former_secrets_are_masked_until_their_log_is_gone(self) -> None:
+        self.secrets = {"first-value": "key"}
+        archive.remember_secrets("shop")
+        self.secrets = {"second-value": "key_2"}
+        archive.remember_secrets("shop")
+        archive.remember_secrets("shop", shared={"of-a-failed-roll": "key_3"})
+        self.rotate("first-value second-value of-a-failed-roll")
+        archive.collect([self.web])
+        self.secrets = {}
+        archive.prune()
+        self.assertEqual((archive.ROOT / "shop" / known_secrets.FILE).stat().st_mode & 0o777, 0o600)
+        # Its container still runs, so the file does not expire.
+        with mock.patch.object(archive, "_oldest", return_value=(self.now + 60) * SECOND):
+            archive.prune()
+            self.assertEqual(self.texts(), ["${key} ${key_2} ${key_3}"])
+            self.web.log.unlink()
+            archive.prune()
+        self.assertEqual(list(archive.ROOT.iterdir()), [])
+
+    def test_each_secret_is_shared_once(self) -> None:
+        self.secrets = {"first-value": "key"}
+        archive.remember_secrets("shop")
+        self.assertEqual(archive.unshared_secrets("shop"), self.secrets)
+        archive.remember_secrets("shop", shared=self.secrets)
+        self.secrets |= {"second-value": "other"}
+        self.assertEqual(archive.unshared_secrets("shop"), {"second-value": "other"})
+
+    def test_what_the_agent_would_mask_is_masked_before_the_search(self) -> None:
+        (release := known_secrets.AGENT_RELEASES / "digest").mkdir(parents=True)
+        (release / "secrets").write_text("of-the-blog\nown-value\n")
+        self.secrets = {"own-value": "key"}
+        self.rotate("of-the-blog own-value")
+        archive.collect([self.web])
+        self.assertEqual(self.texts(), ["<secret> ${key}"])
+
+    def test_a_line_is_joined_across_a_rotation(self) -> None:
+        self.secrets = {"own-value": "key"}
+        for number, data in enumerate([b"a own-", b"value b\n"]):
+            self.rotate("")
+            self.web.log.write_bytes(record(data, self.now - 100))
+            archive.collect([self.web])
+            self.assertEqual([self.texts(), self.texts(tail=5)], [[["a ${key}", "a ${key} b"][number]]] * 2)
 
     def test_missed_files_are_reported(self) -> None:
         self.rotate("a")

@@ -19,6 +19,8 @@ from windlass_stacks.builds.plan import MIB, Peer
 from windlass_stacks.definitions import Service
 from windlass_stacks.errors import StepError
 from windlass_stacks.handover.plan import Usage
+from windlass_stacks.log_archive import docker_logs
+from windlass_stacks.log_archive.lines_plan import Line
 from windlass_stacks.rendered import Server
 from windlass_stacks.roll import deploy, worker_plan
 from windlass_stacks.roll.plan import Deploy, DeployTogether, Switch
@@ -53,7 +55,8 @@ class Waiting(Tables):
         details = {"State": {"Health": {"Log": results}}}
         with (
             patch.multiple(services, time=clock, tasks=tasks, start_time=lambda *_: 120, events=Mock(wait=wait)),
-            patch.multiple(docker, inspect=lambda _: details, log_lines=Mock(return_value=[("2026-01-01T10:00:00Z", log)])),
+            patch.object(docker, "inspect", lambda _: details),
+            patch.object(docker_logs, "of_task", Mock(return_value=[Line("2026-01-01T10:00:00Z", log)])),
             patch.object(symptoms, "time", clock),
             patch.object(patience, "time", clock),
             patch.object(progress, "step", lambda text: shown.append((clock.monotonic(), text))),

@@ -348,6 +348,7 @@ tasks:
   dump:
     description: Send a dump of that database to `windlass db dump`.
     args: *database
+    verbatim: true
     run: PYTHONPATH=/usr/local/lib/windlass exec python3 -BPsm windlass_stacks.database.client dump "$stack" "$service" "$database"
   connect:
     description: Relay a connection to that database, for `windlass db tunnel`.

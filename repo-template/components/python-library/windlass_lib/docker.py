@@ -3,8 +3,7 @@
 import http.client
 import json
 import socket
-import struct
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from contextlib import closing
 from functools import cache
 from pathlib import Path
@@ -125,18 +124,3 @@ def remove_unused(path: str) -> bool:
     except DockerError as error:
         return error.code == 404
     return True
-
-
-def log_lines(task: Json, tail: int, follow: bool = False, stdout: bool = True) -> Iterator[tuple[str, str]]:
-    """Time and text of each line of a task, on whichever node it ran."""
-    query = {"stdout": int(stdout), "stderr": 1, "timestamps": 1, "tail": tail, "follow": int(follow)}
-    stream = request("GET", f"/tasks/{task['ID']}/logs", query, timeout=None if follow else 10)
-    chunks = iter(stream) if task["Spec"]["ContainerSpec"].get("TTY") else _frames(stream)
-    for chunk in chunks:
-        time, _, text = chunk.decode(errors="replace").partition(" ")
-        yield time, text.rstrip("\r\n")
-
-
-def _frames(stream: http.client.HTTPResponse) -> Iterator[bytes]:
-    while len(header := stream.read(8)) == 8:
-        yield stream.read(struct.unpack(">4xI", header)[0])

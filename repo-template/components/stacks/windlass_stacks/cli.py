@@ -19,7 +19,7 @@ from .definitions import health_paths, load, load_all
 from .errors import RetryLater, StepError
 from .handover import addresses, drain, instances
 from .keep import alerts, keep, recover, saved, sharing
-from .log_archive import archive, search_plan, show as log_show
+from .log_archive import archive, release_secrets, search_plan, show as log_show
 from .move import move
 from .one_off import run as one_off, writers
 from .roll import deploy, manual, new_machine, pauses, restored
@@ -213,7 +213,9 @@ def _run(arguments: argparse.Namespace) -> int:
             drain.reopen()
         case step:
             with lock.exclusive(), records.retried_without_quorum():
-                STEPS[step](load_all())
+                stacks = load_all()
+                release_secrets.remember(stacks, tells_others=step == "prepare")
+                STEPS[step](stacks)
     return 0
 
 

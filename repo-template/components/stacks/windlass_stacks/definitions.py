@@ -4,15 +4,16 @@ import json
 import os
 import re
 from collections import Counter
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
 from pathlib import Path
-from urllib.parse import quote
 
 from windlass_lib.docker import Json
 from windlass_lib.image_name import ImageName
 
 from .errors import StepError
+from .masks_plan import Masks
 from .rendered import Compose, Kind, Login, Mount, Node, Recipe, Secrets, Server, Site, StackFile, parse
 
 FOLDER = Path("/etc/windlass/stacks")
@@ -28,8 +29,6 @@ SYSTEM_PATH = re.compile(
 ENGINE_FOLDERS = {"/var/lib/postgresql": "postgres", "/var/lib/postgresql/data": "postgres", "/var/lib/mysql": "mariadb"}
 # The name of a service or image that stands in front of the application.
 PROXY = re.compile(r"nginx(-unprivileged)?|caddy|traefik|haproxy|httpd|varnish|(reverse[-_])?proxy")
-# Shorter values would mask ordinary words in logs.
-SHORTEST_MASKED = 4
 # Settings that the node which asks for a build has sent along.
 _overrides: Json = {}
 
@@ -180,19 +179,11 @@ class Service:
         return REFERENCE.sub(lambda found: self.secrets[found[1]] if found[1] else "$", text)
 
     @cached_property
-    def _masks(self) -> dict[str, str]:
-        """The spellings of each secret, the longest secret first, with their replacement."""
-        masks: dict[str, str] = {}
-        for name, value in sorted(self.secrets.items(), key=lambda item: -len(item[1])):
-            for part in (*value.splitlines(), quote(value, safe=""), json.dumps(value)[1:-1], repr(value)[1:-1]):
-                if len(part) >= SHORTEST_MASKED:
-                    masks.setdefault(part, f"${{{name}}}")
-        return masks
+    def masks(self) -> Masks:
+        return Masks({value: name for name, value in self.secrets.items()})
 
     def mask(self, text: str) -> str:
-        for part, replacement in self._masks.items():
-            text = text.replace(part, replacement)
-        return text
+        return self.masks.mask(text)
 
 
 @dataclass(frozen=True)
@@ -309,6 +300,16 @@ def _secrets(stack: str, service: str) -> dict[str, str]:
     # A secret that was typed or piped in ends with a line break that is no part of it.
     named = {name: value.removesuffix("\n") if value.count("\n") == 1 else value for name, value in file.named.items()}
     return named | file.private
+
+
+def secret_names(stack: str) -> dict[str, str]:
+    """By value. Empty for a stack that was removed."""
+    names: dict[str, str] = {}
+    for path in sorted((FOLDER / stack).glob("secrets/*.json")):
+        # A roll may be removing it.
+        with suppress(FileNotFoundError):
+            names |= {value: name for name, value in _secrets(stack, path.stem).items()}
+    return names
 
 
 def recipe_of(service: Service) -> Recipe:

@@ -11,7 +11,7 @@ from ..errors import RetryLater, StepError
 from ..handover import memory
 from ..images import facts as image_facts, prefetch
 from ..keep import alerts, layer, saved
-from ..log_archive import search
+from ..log_archive import archive, search
 from ..log_archive.search_plan import Query
 from ..rendered import parse
 from ..status import usage
@@ -59,6 +59,9 @@ def _answer(stream: BufferedRWPair) -> None:
             build_peers.write(stream, {"result": {"has_tables": data.has_tables(stack)}})
         case {"verb": "usage", "stack": stack}:
             build_peers.write(stream, {"result": asdict(usage.measure(stack))})
+        case {"verb": "secrets", "stack": stack, "names": names}:
+            archive.remember_secrets(stack, shared=names)
+            build_peers.write(stream, {"result": {}})
         case {"verb": "logs", "query": query}:
             messages = search.messages(parse(Query, query))
             build_peers.write(stream, {"result": next(messages)})

@@ -8,7 +8,7 @@ import json
 import os
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -17,13 +17,14 @@ from urllib.parse import quote, unquote
 from windlass_lib import docker, locks
 from windlass_lib.docker import Json
 
-from ..definitions import has_own_logging, node, stack_names, version_of
+from ..definitions import has_own_logging, node, secret_names, stack_names, version_of
 from ..errors import StepError
+from ..masks_plan import Masks
 from ..one_off import containers as one_off
 from ..swarm import events
 from ..swarm.spec import SERVICE, STACK
-from . import files, quota_plan, search_plan
-from .quota_plan import Gap, LogFile, Loss
+from . import files, known_secrets, quota_plan, search_plan
+from .quota_plan import Gap, KnownSecret, LogFile, Loss
 from .search_plan import SECOND, Origin
 
 DOCKER = Path("/var/lib/docker")
@@ -82,6 +83,44 @@ def containers() -> list[Container]:
 def origin_of(file: LogFile) -> Origin:
     _container, _inode, created, version = Path(file.path).stem.split("_", 3)
     return Origin(file.service, node().name, unquote(version), int(created))
+
+
+def container_of(file: LogFile) -> str:
+    return Path(file.path).name.partition("_")[0]
+
+
+def masks(stack: str, current: Mapping[str, str]) -> Masks:
+    """For all that the stack's containers may have logged. `current` has the names of its secrets, by value."""
+    former = {value: secret.name for value, secret in known_secrets.read(ROOT / stack).items()}
+    return Masks({**former, **current}, known_secrets.of_node())
+
+
+def remember_secrets(stack: str, shared: Mapping[str, str] | None = None) -> None:
+    """Notes the stack's current secrets, and those that the nodes have told each other."""
+    ROOT.mkdir(mode=0o700, exist_ok=True)
+    with locks.on_file(LOCK):
+        known_secrets.write(ROOT / stack, _with_secrets(stack, shared or {}))
+
+
+def _with_secrets(stack: str, shared: Mapping[str, str]) -> dict[str, KnownSecret]:
+    return quota_plan.with_secrets(known_secrets.read(ROOT / stack), secret_names(stack), shared, time.time_ns())
+
+
+def unshared_secrets(stack: str) -> dict[str, str]:
+    """The names of the current secrets that the other nodes may lack, by value."""
+    return {
+        value: secret.name for value, secret in _with_secrets(stack, {}).items() if not secret.retired and not secret.is_shared
+    }
+
+
+def _prune_secrets(stack: str, oldest: int) -> None:
+    known = _with_secrets(stack, {})
+    if any(0 < secret.retired < oldest for secret in known.values()):
+        first_created = min((origin_of(file).created for file in stored(stack)), default=None)
+        known = quota_plan.needed_secrets(known, oldest, first_created)
+    # A full disk must not end the pruning.
+    with suppress(OSError):
+        known_secrets.write(ROOT / stack, known)
 
 
 def _link(container: Container) -> bool:
@@ -158,6 +197,7 @@ def _prune() -> None:
         lost = [(file.service, Gap(files.first_time(file.path) or file.modified, file.modified, Loss.QUOTA)) for file in excess]
         for file in (*expired, *excess):
             os.unlink(file.path)
+        _prune_secrets(stack, oldest)
         for folder in (ROOT / stack).iterdir():
             _add_gaps(folder, [gap for service, gap in lost if service == folder.name])
             with suppress(OSError):

@@ -1,8 +1,8 @@
-"""Decides which of a node's log files are deleted, and words what is missing since. No I/O."""
+"""Decides which of a node's log files and former secrets are deleted, and words what is missing since. No I/O."""
 
 import heapq
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum, auto
 
@@ -10,6 +10,8 @@ from enum import StrEnum, auto
 MOST_GAPS = 20
 # Nanoseconds. Gaps that are closer together are reported as one.
 ADJACENT = 60 * 10**9
+# Nanoseconds. Swarm can start a container of the former release until the roll has ended on all nodes.
+LONGEST_ROLL = 86400 * 10**9
 
 
 @dataclass(frozen=True)
@@ -39,6 +41,30 @@ class Gap:
         if self.loss == Loss.QUOTA:
             return "the application's logs exceeded their share of `log_space`"
         return "the container logged faster than its files could be kept"
+
+
+@dataclass(frozen=True)
+class KnownSecret:
+    name: str
+    # When this node first found that the stack does not have it, in nanoseconds since 1970; otherwise 0.
+    retired: int = 0
+    # Whether the other nodes have been told.
+    is_shared: bool = False
+
+
+def with_secrets(
+    known: Mapping[str, KnownSecret], current: Mapping[str, str], shared: Mapping[str, str], now: int
+) -> dict[str, KnownSecret]:
+    """All are by value. `current` and `shared` have names: of the stack's secrets, and of those that all nodes now know."""
+    result = {value: replace(secret, retired=secret.retired or now) for value, secret in known.items()}
+    result |= {value: KnownSecret(name, now, is_shared=True) for value, name in shared.items()}
+    return result | {value: KnownSecret(name, 0, value in result and result[value].is_shared) for value, name in current.items()}
+
+
+def needed_secrets(known: Mapping[str, KnownSecret], oldest: int, first_created: int | None) -> dict[str, KnownSecret]:
+    """Lines from before `oldest` have expired. `first_created` is the time of the oldest container that has a log file."""
+    limit = oldest if first_created is None else min(oldest, first_created - LONGEST_ROLL)
+    return {value: secret for value, secret in known.items() if not secret.retired or secret.retired >= limit}
 
 
 def share(configured: int, disk_size: int, free: int, used: int, stacks: int) -> int:

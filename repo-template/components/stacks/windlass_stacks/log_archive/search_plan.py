@@ -1,22 +1,23 @@
 """Chooses, merges and formats log lines. No I/O. Times are nanoseconds since 1970."""
 
 import heapq
-import json
 import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import cached_property
 from itertools import count
 from typing import NamedTuple
 
+from ..masks_plan import Masks, folded
+from .lines_plan import Line
+
 SECOND = 10**9
 NEVER = 2**63
 FRACTION = re.compile(r"[.,](\d+)")
 PROBE_AGENTS = r"(?:haproxy|windlass)-check|\"windlass\"|\(windlass\)"
-# Docker writes these as escapes, and Python does not.
-HTML_ESCAPES = {ord(character): f"\\u{ord(character):04x}" for character in "<>&\u2028\u2029"}
 
 
 class Origin(NamedTuple):
@@ -41,7 +42,7 @@ class Query:
     service: str = ""
     since: int = 0
     until: int = NEVER
-    # A line must have one of these, in any case.
+    # A masked line must have one of these, in any case.
     texts: list[str] = field(default_factory=list)
     # The health paths, if probes are hidden.
     probe_paths: list[str] | None = None
@@ -54,10 +55,8 @@ class Query:
         return bool(self.texts) or self.probe_paths is not None
 
     @cached_property
-    def needles(self) -> set[bytes]:
-        """The texts as Docker's files have them. Bytes can be lowered only in ASCII, so other letters get their usual cases."""
-        cased = {variant for text in self.texts for variant in (text, text.lower(), text.upper(), text.title())}
-        return {json.dumps(text, ensure_ascii=False)[1:-1].translate(HTML_ESCAPES).encode().lower() for text in cased}
+    def _folded_texts(self) -> list[str]:
+        return [folded(text) for text in self.texts]
 
     @cached_property
     def _probes(self) -> re.Pattern[str]:
@@ -68,9 +67,19 @@ class Query:
     def accepts(self, entry: Entry) -> bool:
         if not self.since <= entry.time <= self.until:
             return False
-        if self.texts and not any(text.lower() in entry.text.lower() for text in self.texts):
+        if self.texts and not any(map(folded(entry.text).__contains__, self._folded_texts)):
             return False
         return self.probe_paths is None or not self._probes.search(entry.text)
+
+    def select(self, lines: Iterable[Line], origin: Origin, masks: Masks) -> Iterator[Entry]:
+        """Masks each line before it is searched, so that a search reveals nothing about a secret."""
+        for line in lines:
+            # Docker's own errors have no time.
+            with suppress(ValueError):
+                if self.since <= (moment := parse_time(line.time)) <= self.until:
+                    entry = Entry(moment, origin, masks.shown(line.text, line.lacks_start, line.lacks_end))
+                    if self.accepts(entry):
+                        yield entry
 
 
 def parse_time(text: str) -> int:
@@ -83,29 +92,6 @@ def parse_time(text: str) -> int:
 
 def format_time(moment: int) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(moment // SECOND))
-
-
-def decode(line: bytes, origin: Origin) -> Entry | None:
-    """Reads a line of the driver json-file. A power cut can leave half of one."""
-    try:
-        record = json.loads(line.decode(errors="replace"))
-        return Entry(parse_time(record["time"]), origin, record["log"].rstrip("\r\n"))
-    except (ValueError, LookupError, TypeError):
-        return None
-
-
-def candidates(chunk: bytes, needles: set[bytes]) -> list[bytes]:
-    """The lines that have one of the needles. Searching the whole chunk is many times faster than decoding each line."""
-    if not needles:
-        return chunk.splitlines()
-    lowered, spans = chunk.lower(), set()
-    for needle in needles:
-        position = lowered.find(needle)
-        while 0 <= position < len(chunk):
-            end = lowered.find(b"\n", position) + 1 or len(chunk)
-            spans.add((lowered.rfind(b"\n", 0, position) + 1, end))
-            position = lowered.find(needle, end)
-    return [chunk[start:end] for start, end in sorted(spans)]
 
 
 @dataclass(frozen=True)

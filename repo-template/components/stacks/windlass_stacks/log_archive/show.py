@@ -13,10 +13,11 @@ from dataclasses import asdict, dataclass, field
 from windlass_lib.docker import Json
 
 from ..builds import peers as build_peers
-from ..definitions import Service, load, node, stack_names
+from ..definitions import load, node
 from ..errors import StepError
+from ..masks_plan import Masks
 from ..one_off import containers as one_off
-from ..status import log_plan, logs
+from ..status import logs
 from . import search, search_plan
 from .quota_plan import Gap
 from .search_plan import Entry, Origin, Query, Versions
@@ -59,6 +60,15 @@ def _from_peer(name: str, query: Query) -> Iterator[Json]:
         raise ConnectionResetError("it was closed early")
 
 
+def _masked_again(entries: Iterable[Entry], query: Query, masks: Masks) -> Iterator[Entry]:
+    """For the lines that another node or an earlier release has masked, which may know other secrets."""
+    return filter(query.accepts, (entry._replace(text=masks.shown(entry.text)) for entry in entries))
+
+
+def _entries(log: NodeLog, query: Query, masks: Masks) -> Iterator[Entry]:
+    return log.entries() if log.name == node().name else _masked_again(log.entries(), query, masks)
+
+
 def _begun(name: str, query: Query) -> NodeLog:
     """All nodes search at the same time, once each has been asked."""
     messages = search.messages(query) if name == node().name else _from_peer(name, query)
@@ -70,19 +80,17 @@ def _begun(name: str, query: Query) -> NodeLog:
     return NodeLog(name, messages, gaps)
 
 
-def _kept(query: Query) -> list[Entry]:
+def _kept(query: Query, masks: Masks) -> list[Entry]:
     """The swarm's excerpts also cover a lost node, and a service with its own `logging`."""
     found = set()
     with suppress(StepError):
         for log in logs.kept(query.stack, query.service):
             found |= {Entry(search_plan.parse_time(time), Origin(log["service"], ""), text) for time, text in log["lines"]}
-    return sorted(filter(query.accepts, found))
+    return sorted(_masked_again(found, query, masks))
 
 
 @dataclass
 class Printer:
-    # Any service of the stack, for its secrets.
-    masker: Service | None
     versions: Versions = field(default_factory=Versions)
     first: int | None = None
     count: int = 0
@@ -90,25 +98,23 @@ class Printer:
 
     def show(self, entries: Iterable[Entry], is_live: bool = False) -> None:
         for entry in entries:
-            text = log_plan.CONTROL.sub("", entry.text)
-            text = log_plan.without_credentials(self.masker.mask(text) if self.masker else text)
             prefix = f"{search_plan.format_time(entry.time)} {search_plan.label(entry.origin)} |"
             with self.lock:
                 self.first, self.count = self.first or entry.time, self.count + 1
                 if mark := self.versions.change(entry.origin):
                     print(prefix, mark)
-                print(prefix, text, flush=is_live)
+                print(prefix, entry.text, flush=is_live)
         sys.stdout.flush()
 
 
 def show(query: Query, only_here: bool) -> None:
-    services = load(query.stack).services if query.stack in stack_names() else []
+    masks = search.masks_of(query)
     names = [node().name] if only_here else node().members
     with ThreadPoolExecutor(len(names)) as pool:
         nodes = list(pool.map(lambda name: _begun(name, query), names))
-    sources = [*(log.entries() for log in nodes), [] if only_here else _kept(query)]
+    sources = [*(_entries(log, query, masks) for log in nodes), [] if only_here else _kept(query, masks)]
     entries = search_plan.without_copies(heapq.merge(*sources, key=lambda entry: entry.time))
-    printer = Printer(next(iter(services), None))
+    printer = Printer()
     printer.show(deque(entries, query.tail) if query.tail else entries)
     _report_gaps(nodes, printer.first if printer.first and printer.count == query.tail else query.since, query.until)
     if not printer.count:
@@ -119,8 +125,8 @@ def show(query: Query, only_here: bool) -> None:
         is_narrowed = query.is_filtered or query.since or query.until != search_plan.NEVER
         print("No line matches." if is_narrowed else "Nothing was logged.", file=sys.stderr, flush=True)
     if query.follow:
-        live = [log for log in nodes if not log.is_broken]
-        followers = [threading.Thread(target=printer.show, args=(log.entries(), True), daemon=True) for log in live]
+        live = [_entries(log, query, masks) for log in nodes if not log.is_broken]
+        followers = [threading.Thread(target=printer.show, args=(entries, True), daemon=True) for entries in live]
         for follower in followers:
             follower.start()
         for follower in followers:

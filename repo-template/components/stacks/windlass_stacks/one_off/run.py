@@ -18,7 +18,7 @@ from ..move import activity
 from ..roll import updates
 from ..storage import volumes
 from ..swarm import records, spec, verdicts
-from . import containers, plan as run_plan
+from . import containers, plan as run_plan, relay
 from .plan import Request
 
 # Seconds for a command to end once its caller has gone. The agent kills this process after six.
@@ -46,8 +46,10 @@ def start(stack: str, name: str, words: list[str], is_detached: bool) -> int:
         signal.signal(number, signal.default_int_handler)
     try:
         _create(service, container, Request(words, node().name, run_id if is_detached else "", sys.stdin.isatty()))
-        if not is_detached:
+        if not is_detached and sys.stdin.isatty():
             return subprocess.call(["docker", "start", "--attach", "--interactive", container])
+        if not is_detached:
+            return relay.start(container)
         docker.request("POST", f"/containers/{container}/start", timeout=None).read()
         container = ""
     finally:

@@ -16,13 +16,6 @@ SOAK = timedelta(minutes=2)
 # The limits of the build logs of one stack.
 KEPT_BUILDS = 20
 BUILD_AGE = timedelta(days=90)
-CONTROL = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|[\x00-\x08\x0a-\x1f\x7f-\x9f\u2028\u2029]")
-# Credentials that Windlass does not know, such as those in an image.
-CREDENTIAL = re.compile(
-    r"(://[^:/@\s]*:)(?!\$\{)[^/@\s]+(?=@)"
-    r"|((?:password|passwd|secret|token|_key)(?:=|[\"']?: ?(?=[\"']))[\"']?)(?!\$\{)[^\s\"'&;,]+",
-    re.IGNORECASE,
-)
 # What an error may quote of a visitor's request: its query, and segments of its path that look like tokens.
 QUERY = re.compile(r"(?<=[\w/])\?[^\s\"']+")
 TOKEN = re.compile(r"(?<=/)(?=[\w.=-]*\d)[\w.=-]{16,}")
@@ -49,10 +42,6 @@ PYTHON_EXCEPTION = re.compile(r"([a-zA-Z_]\w*\.)*[A-Z]\w*[a-z]\w*(: |$)")
 JAVA_CAUSE = "Caused by: "
 # It passes every error on as a notice.
 PHP_FPM = "PHP message: "
-
-
-def without_credentials(text: str) -> str:
-    return CREDENTIAL.sub(lambda found: f"{found[1] or found[2]}***", text)
 
 
 def without_requests(text: str) -> str:

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import groupby
 
-from windlass_lib import docker
 from windlass_lib.docker import Json
 
 from ..definitions import Service, version_of
 from ..errors import StepError
+from ..log_archive import archive, docker_logs
 from ..swarm import records, verdicts
 from . import log_plan
 from .log_plan import Line
@@ -45,25 +45,28 @@ class Log:
 
 
 def shown(service: Service, text: str) -> str:
-    return log_plan.without_credentials(service.mask(log_plan.CONTROL.sub("", text)))
+    return service.masks.shown(text)
 
 
-def _lines(task: Json, tail: int, stdout: bool = True) -> list[Line]:
+def _lines(service: Service, task: Json, tail: int, stdout: bool = True) -> list[Line]:
+    """Masked, also with former secrets: the task may be of an earlier release."""
     found: list[Line] = []
     if verdicts.container_id(task):
+        masks = archive.masks(service.stack, {value: name for name, value in service.secrets.items()})
         with suppress(StepError, OSError, http.client.HTTPException):
-            found.extend(docker.log_lines(task, tail, stdout=stdout))
+            for time, text, lacks_start, lacks_end in docker_logs.of_task(task, tail, stdout):
+                # Docker's own errors have no time.
+                if TIME.fullmatch(time) and text.strip():
+                    found.append((time, masks.shown(text, lacks_start, lacks_end)[:LONGEST_LINE]))
     return sorted(found, key=lambda line: line[0])
 
 
 def read(service: Service, task: Json, tail: int = SEARCHED_LINES) -> Log:
-    found = _lines(task, tail)
-    # Docker's own errors have no time.
-    masked = ((time, shown(service, text)[:LONGEST_LINE]) for time, text in found if TIME.fullmatch(time) and text.strip())
+    masked = _lines(service, task, tail)
     # Each probe makes a broken application repeat itself.
     lines = [next(equal) for _, equal in groupby(masked, key=lambda line: line[1])]
     if lines and verdicts.has_quit(task):
-        return Log(lines, log_plan.exit_message(lines, {time for time, _ in _lines(task, tail, stdout=False)}))
+        return Log(lines, log_plan.exit_message(lines, {time for time, _ in _lines(service, task, tail, stdout=False)}))
     return Log(lines, log_plan.first_error(lines, verdicts.has_ended(task)))
 
 

@@ -4,6 +4,7 @@ import os
 import sys
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from typing import NoReturn
 
 from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
@@ -13,6 +14,7 @@ from ..definitions import Service, Stack, node
 from ..errors import RetryLater, StepError
 from ..handover import instances
 from ..images import images
+from ..one_off import relay
 from ..swarm import services
 from ..swarm.spec import SERVICE, STACK
 from . import log_plan, logs
@@ -63,14 +65,16 @@ def _print(lines: list[tuple[str, str]]) -> None:
         print("Nothing was logged.", file=sys.stderr)
 
 
-def execute(stack: Stack, name: str, words: list[str]) -> None:
+def execute(stack: Stack, name: str, words: list[str]) -> NoReturn:
     candidates = [service for service in stack.select(name) if service.kind in ("published", "internal")]
     if len(candidates) > 1:
         raise StepError(f"name one of the services: {', '.join(service.name for service in candidates)}")
     found = [container for service in candidates for container in instances.containers(service)]
     if not found:
         raise RetryLater(f"no container of {name or stack.name} runs on {node().name}")
-    os.execvp("docker", ["docker", "exec", "-it" if sys.stdin.isatty() else "-i", found[0]["Id"], *(words or ["sh"])])
+    if sys.stdin.isatty():
+        os.execvp("docker", ["docker", "exec", "-it", found[0]["Id"], *(words or ["sh"])])
+    sys.exit(relay.execute(found[0]["Id"], words or ["sh"]))
 
 
 def digests(stack: Stack) -> None:

@@ -4,11 +4,11 @@ import time
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
-from windlass_lib import docker
 from windlass_lib.docker import DockerError, Json
 
 from .. import progress
 from ..definitions import Service, node
+from ..log_archive import docker_logs
 from ..status import crashes
 from . import processes, verdicts
 
@@ -50,7 +50,7 @@ class Patience:
 def _recent_lines(task: Json) -> list[str]:
     since = f"{datetime.now(UTC) - RECENT:%Y-%m-%dT%H:%M:%S}"
     with suppress(DockerError, OSError):
-        return [text for moment, text in docker.log_lines(task, 200) if moment >= since]
+        return [line.text for line in docker_logs.of_task(task, 200) if line.time >= since]
     return []
 
 
