@@ -84,4 +84,5 @@ tasks:
     run: windlass-backups drop-passwords
   restic:
     description: Run restic on the repository, with the words after `--`.
+    verbatim: true
     run: windlass-backups restic "$@"

@@ -132,6 +132,7 @@ tasks:
   dump:
     description: Send a dump to `windlass db dump`.
     args: *database
+    verbatim: true
     run: |
       {% include "program.sh.tera" %}
       exec "$program" dump "$database"

@@ -2,6 +2,7 @@
 //! through vps1 as a user with sudo.
 
 use std::fs::{self, File};
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -25,6 +26,8 @@ tasks:
     args: { first: { type: text, required: true }, second: text, count: { type: integer, default: 3 } }
     run: sh say.sh "$@"
   leak: { run: 'cat /etc/toy; cat /etc/toy >&2; exit 255' }
+  export: { verbatim: true, run: &bytes 'cat /etc/toy /bin/bash; cat /etc/toy /bin/sh >&2' }
+  console: { terminal: true, run: *bytes }
   sum: { run: '[ {{ node.name }} = vps1 ] || { head -c 9 >/dev/null; exit 75; }; wc -c' }
   each: { on_each: true, run: 'echo on {{ node.name }}; test ! -e /run/broken' }
   wipe: { confirm: "Wipes {{ node.name }}.", run: touch /run/wiped }
@@ -119,6 +122,16 @@ fn streams_and_signals(lab: &Lab, cluster: &Cluster) -> Result<()> {
         .hides(SECRET)
         .hides("broke off");
     assert_eq!(said.out, "<secret>");
+    let sums = |file: &str| format!("cat /etc/toy {file} | sha256sum");
+    for task in ["export", "console"] {
+        let ended = cluster.windlass(&["run", "toy", task]).output()?;
+        for (bytes, file) in [(ended.stdout, "/bin/bash"), (ended.stderr, "/bin/sh")] {
+            let copy = cluster.dir().join("output");
+            fs::write(&copy, bytes)?;
+            let sum = Said::of(Command::new("sha256sum").stdin(File::open(copy)?))?;
+            assert_eq!(sum.out.trim(), lab.node("homelab").sh(&sums(file))?);
+        }
+    }
     run(cluster, &["slow"])?.ended(124).names(&["timed out"]);
     run(cluster, &["shell"])?.ended(4).names(&["not a tty"]);
     let shown = Shown::of(&cluster.windlass(&["run", "toy", "shell"]), 24, 80)?;

@@ -45,6 +45,7 @@
 #   failed   it did not work; "phase" tells whether everything went back (rolled-back) or not (stuck)
 #   fenced   a newer roll is at work here     busy     another call is at work here
 # What programs print passes through `scrub`, which puts <secret> in the place of the releases' secrets.
+# Only the output of a task that its component declares `verbatim` or `terminal` passes unchanged.
 #
 # What it keeps, in /var/lib/windlass (readable by root only):
 #   releases/DIGEST/        manifest, files/, release.json; secrets: what `scrub` replaces; fence: of the turn that

@@ -6,7 +6,7 @@ task_dir() { # task_dir ID: sets in
 	in=/run/windlass-task-$1
 }
 
-verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; where they apply: disruptive, abandoned, raw, terminal, record
+verb_task_put() { # stdin: script, release, limit, argument/NAME, word/NUMBER; where they apply: disruptive, abandoned, raw, verbatim, terminal, record
 	task_dir "$1"
 	mkdir "$scratch/in"
 	try "cannot unpack the task" tar -C "$scratch/in" -xzf - --no-same-owner --no-same-permissions
@@ -58,7 +58,8 @@ verb_task() { # verb_task ID
 	# The task gets these signals as any command does. This shell outlives Ctrl-C to note the exit status.
 	trap - HUP PIPE
 	trap : INT QUIT
-	if [ -e "$in/terminal" ]; then
+	# A task with a terminal is verbatim too, and one with a record never is.
+	if [ -e "$in/verbatim" ]; then
 		start_task
 		return
 	fi

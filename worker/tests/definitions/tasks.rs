@@ -46,6 +46,8 @@ fn mistakes_are_reported_at_their_line() {
         ),
         ("a: { run: x, timeout: 0 }", "WL290…:4 …cannot be 0"),
         ("a: { run: x, at: daily, terminal: true }", "WL290…terminal"),
+        ("a: { run: x, at: daily, verbatim: true }", "WL290…masked"),
+        ("a: { run: x, turn: true, verbatim: true }", "WL290…`turn`"),
         ("a: { run: x, at: '0 4 * * 0' }", "WL290…:4 …calendar"),
         ("a: { run: x, at: \"daily\\nUnit=x\" }", "WL290…calendar"),
         (
@@ -101,6 +103,23 @@ fn arguments_are_bound_by_position_or_name_in_their_normal_form() {
         Err(ArgumentError::Repeated("age".into()))
     );
     assert!(matches!(bind("a b soon"), Err(ArgumentError::Misfit(_))));
+}
+
+#[test]
+fn only_declared_tasks_are_verbatim_and_a_review_shows_it() {
+    let keys = |more: &str| format!("tasks: {{ a: {{ run: x, {more} }} }}");
+    for (more, expected) in [
+        ("on_each: true", false),
+        ("verbatim: true", true),
+        ("terminal: true", true),
+    ] {
+        let mut tasks = ReleaseTask::all(&release(&keys(more), "vps1")).into_iter();
+        let task = tasks.find(|task| task.id() == "mine.a").unwrap();
+        assert_eq!(task.is_verbatim(), expected, "{more}");
+    }
+    let [old, new] = ["verbatim: false", "verbatim: true"].map(|it| with_keys(&keys(it)).bundle());
+    let found = format!("{:?}", changes(&of_bundle(&old), &of_bundle(&new)));
+    assert!(found.contains("verbatim"), "{found}");
 }
 
 #[test]

@@ -58,6 +58,7 @@ impl TaskCall<'_> {
         let flags = [
             ("disruptive", self.task.is_disruptive()),
             ("raw", self.is_piped()),
+            ("verbatim", self.task.is_verbatim()),
             ("terminal", self.has_terminal),
             ("record", self.is_recorded),
         ];

@@ -86,6 +86,8 @@ impl ReleaseStep {
         step.settings.extend(task.settings());
         step.settings
             .extend(task.turn.then(|| ("turn", true.to_string())));
+        step.settings
+            .extend(task.verbatim.then(|| ("verbatim", true.to_string())));
         step
     }
 

@@ -42,6 +42,9 @@ pub struct ReleaseTask {
     pub timeout: Option<u32>,
     pub confirm: Option<String>,
     pub terminal: bool,
+    /// Its output is the owner's data. `terminal` implies that: see `is_verbatim`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub verbatim: bool,
     pub on_each: bool,
     /// It is a rolling task. Then the worker, not a timer, starts it at `at`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -68,6 +71,12 @@ impl ReleaseTask {
     /// Whether it must not start on a node that is in a roll.
     pub fn is_disruptive(&self) -> bool {
         self.confirm.is_some() || self.on_each
+    }
+
+    /// Whether its output passes unmasked. A terminal session is never masked, and must not print
+    /// other bytes when its output is redirected.
+    pub fn is_verbatim(&self) -> bool {
+        self.verbatim || self.terminal
     }
 
     /// What a review shows beside its text.

@@ -1,6 +1,7 @@
 //! Binds a task's arguments, and asks before it runs.
 
 use std::collections::BTreeSet;
+use std::io::IsTerminal as _;
 
 use anyhow::anyhow;
 use windlass_adapters::node::TaskCall;
@@ -20,6 +21,8 @@ pub(super) fn call<'a>(
     let arguments = task
         .bind(&args.arguments)
         .map_err(|error| anyhow!("{error}\nusage: {} [-- WORD…]", task.usage()))?;
+    // A terminal merges both outputs, so a redirected standard error would stay empty.
+    let is_on_terminal = session.console().is_interactive() && std::io::stderr().is_terminal();
     Ok(TaskCall {
         node: &found.node,
         release: found.release,
@@ -27,7 +30,7 @@ pub(super) fn call<'a>(
         task,
         arguments,
         words: &args.words,
-        has_terminal: task.terminal && session.console().is_interactive(),
+        has_terminal: task.terminal && is_on_terminal,
         is_recorded: task.at.is_some() && args.arguments.is_empty() && args.words.is_empty(),
         is_captured: false,
     })

@@ -42,14 +42,17 @@ pub(crate) struct TaskEntry {
     pub(crate) timeout: Option<At<Seconds>>,
     /// A warning (template) that the user must confirm first.
     pub(crate) confirm: Option<At<String>>,
-    /// Gives the task a terminal if standard input is one.
+    /// Gives the task a terminal unless its input or output is redirected. It implies `verbatim`.
     #[serde(default)]
     pub(crate) terminal: bool,
+    /// Passes every byte of the output, such as a dump. Otherwise secrets become `<secret>`.
+    #[serde(default)]
+    pub(crate) verbatim: bool,
     /// Runs the task on every node that has it, one after the other.
     #[serde(default)]
     pub(crate) on_each: bool,
     /// Makes it a rolling task, with quorum, `drain` and gates. Exit status 194 reboots the node.
-    /// It excludes `terminal`, `on_each` and `late`.
+    /// It excludes `terminal`, `verbatim`, `on_each` and `late`.
     #[serde(default)]
     pub(crate) turn: bool,
     /// A schedule (template) in the format of systemd's `OnCalendar`, in the node's time zone.
@@ -114,7 +117,7 @@ pub(super) fn declare(
 impl TaskEntry {
     fn mistakes(&self, name: &str) -> Vec<Mistake> {
         let is_scheduled = self.at.is_some();
-        let rules: [(bool, &[&str], &str, &str); 5] = [
+        let rules: [(bool, &[&str], &str, &str); 6] = [
             (
                 name.parse::<ComponentName>().is_err(),
                 &[],
@@ -140,6 +143,12 @@ impl TaskEntry {
                 "remove `terminal` or `at`",
             ),
             (
+                is_scheduled && self.verbatim,
+                &["verbatim"],
+                "the output of a task with `at` is always masked",
+                "remove `verbatim` or `at`",
+            ),
+            (
                 is_scheduled && has_required_argument(&self.args),
                 &["at"],
                 "a task with `at` cannot have a required argument",
@@ -160,6 +169,7 @@ impl TaskEntry {
     fn conflicts_with_turn(&self) -> impl Iterator<Item = Mistake> {
         let keys = [
             ("terminal", self.terminal),
+            ("verbatim", self.verbatim),
             ("on_each", self.on_each),
             ("late", self.late.is_some()),
         ];

@@ -51,6 +51,7 @@ pub(super) fn of_component<'a>(
             timeout: entry.timeout.map(|limit| limit.get()),
             confirm: confirm.map(|_| text("confirm")).transpose()?,
             terminal: entry.terminal,
+            verbatim: entry.verbatim,
             on_each: entry.on_each,
             turn: entry.turn,
             at: at.transpose()?,
