@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 import tempfile
 import time
@@ -418,6 +419,19 @@ class Restores(unittest.TestCase):
         self.other.sql("INSERT INTO blog.posts VALUES (9)")
         found = self.sql("SHOW TABLES", "SELECT * FROM orders, crashed", "SELECT definer, status FROM information_schema.events")
         self.assertEqual(found.split(), ["crashed", "orders", "ownerless", "1", "7", "app@%", "ENABLED"])
+
+    def test_under_a_limit_copied_logs_are_purged_and_the_chain_goes_on(self) -> None:
+        galera_backup.dump()
+        self.sql("CREATE TABLE notes (id INT PRIMARY KEY, body MEDIUMTEXT) SELECT 1 AS id, REPEAT('a', 1000000) AS body")
+        galera_backup.logs()
+        self.assertGreater(len(self.member.sql("SHOW BINARY LOGS").splitlines()), 1)
+        with patch.dict(galera_backup.settings(), disk_percent=(20 << 20) * 100 / shutil.disk_usage(self.folder).total):
+            galera_backup.logs()
+            self.assertEqual(len(self.member.sql("SHOW BINARY LOGS").splitlines()), 1)
+            self.sql("INSERT INTO notes VALUES (2, 'b')")
+            galera_backup.checksums()
+        self.assertEqual(len(chains.chains(self.folder / "spool")), 1)
+        self.assertIn("the checksums match for 2 tables with 3 rows", self.backups.scratch())
 
     def test_a_full_member_or_an_abandoned_staging_leaves_nothing(self) -> None:
         galera_backup.dump()

@@ -54,7 +54,9 @@ def _estimate(dataset: Dataset, since: float | None) -> Json:
     if since is None or dataset.name == datasets.GIT:
         return {}
     if dataset.kind in ("volume", "folder"):
-        return usage.changes(volumes.locate(dataset), since, dumps.covered(dataset))
+        found = usage.changes(volumes.locate(dataset), since, dumps.covered(dataset))
+        # A database's changed files are copied before they are sent.
+        return found | {"scratch": found["expected"]} if dataset.undumped else found
     return usage.changes(galera_backup.FOLDER if dataset.kind == "galera" else dumps.spool(dataset), since)
 
 

@@ -85,13 +85,21 @@ def of_snapshots(series: Path, *selections: list[Path]) -> list[int]:
     return totals
 
 
+def _modified(file: stream.OpenFile) -> float:
+    """Not its ctime: a restore or a chown would displace snapshots for content that the store has."""
+    own = os.fstat(file.handle).st_mtime
+    # A pull merges SQLite's log into a new copy.
+    with suppress(OSError):
+        return max(own, os.lstat(f"{file.name}-wal", dir_fd=file.folder).st_mtime)
+    return own
+
+
 def changes(root: Path, since: float, omit: Collection[str] = ()) -> Json:
     """About how much a pull will bring that has the files up to `since`, and the largest copy that SQLite needs meanwhile."""
     found, deadline = {"expected": 0, "scratch": 0}, time.monotonic() + ESTIMATE_SECONDS
 
     def count(file: stream.OpenFile) -> stream.Item:
-        # Not by ctime: a restore or a chown would displace snapshots for content that the store has.
-        if os.fstat(file.handle).st_mtime >= since:
+        if _modified(file) >= since:
             found["expected"] += file.size
             if file.size > found["scratch"] and os.pread(file.handle, len(sqlite.MAGIC), 0) == sqlite.MAGIC:
                 found["scratch"] = file.size

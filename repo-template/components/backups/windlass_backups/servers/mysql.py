@@ -66,7 +66,8 @@ class Mysql(Engine):
 set -e
 cd /scratch
 {SERVER}
-set -- --no-defaults "$@" --datadir="$PWD/data" --tmpdir="$PWD" --skip-log-bin
+set -- --no-defaults "$@" --datadir="$PWD/data" --tmpdir="$PWD" --skip-log-bin \
+    --innodb-buffer-pool-size=48M --key-buffer-size=8M --loose-aria-pagecache-buffer-size=8M
 if [ -n "$WINDLASS_IS_EMPTY" ]; then
     set -- "$@" --innodb-flush-log-at-trx-commit=0
     case $("$server" --no-defaults --version) in

@@ -70,7 +70,7 @@ set -e
 cd /scratch
 echo 'local all all trust' >hba.conf
 printf '%s\n' "$@" hba_file="'$PWD/hba.conf'" wal_level=logical max_replication_slots=100 max_prepared_transactions=100 \
-    max_parallel_workers_per_gather=0 dynamic_shared_memory_type=sysv >server.conf
+    max_parallel_workers_per_gather=0 shared_buffers=32MB dynamic_shared_memory_type=sysv >server.conf
 if [ -n "$WINDLASS_IS_EMPTY" ]; then
     initdb --no-sync --auth=trust --username="$POSTGRES_USER" -D data
     echo fsync=off >>server.conf

@@ -15,9 +15,10 @@ from windlass_lib import docker
 from windlass_lib.errors import Failure, NotHere, printable
 from windlass_lib.process import run
 
-from .. import datasets, spool, swarm, volumes
+from .. import datasets, space, space_plan, spool, swarm, volumes
 from ..datasets import Dataset
 from ..errors import EXPECTED
+from ..files import usage
 from ..system import Json, lock, publish, read_json, remove, require_room, save_json, settings, uninterrupted, workspace
 from ..units import moment, parse_time, stamp
 from . import container, dumps, frozen, plan
@@ -99,7 +100,10 @@ def _dump_into(folder: Path, dataset: Dataset, live: Live) -> Json:
         with suppress(Failure):
             facts = live.server.dump(folder, live.access)
             return facts | {"warnings": [*facts["warnings"], "logins other than the application's are not included"]}
-    with workspace(docker.root_folder() / container.SCRATCH) as private:
+    with (
+        workspace(docker.root_folder() / container.SCRATCH) as private,
+        space.limited(private, usage.of_folder(_data_folder(dataset)), private),
+    ):
         try:
             frozen.copy(live.server.container.id, _data_folder(dataset), private / "data", settings()["reserve"])
         except Failure as error:
@@ -124,7 +128,8 @@ def _test(live: Live, dump: Path) -> None:
     """The steps of a restore. Here rather than on the store, which has neither this version nor its extensions."""
     facts = read_json(dump / "dump.json")
     require_room(docker.root_folder(), settings()["reserve"] + facts["size"])
-    with _in_scratch(live, None) as server:
+    expected = space_plan.EMPTY_SERVER_BYTES + facts["size"]
+    with space.limited(docker.root_folder(), expected, must_fit=True), _in_scratch(live, None) as server:
         try:
             facts["warnings"] += server.rehearse(dump)
         except Failure:
@@ -136,7 +141,8 @@ def _test(live: Live, dump: Path) -> None:
 
 def _dump_and_test(dataset: Dataset, folder: Path) -> Path:
     live = connect(dataset)
-    with workspace(folder / ".new") as new:
+    expected = sum(map(usage.of_folder, dumps.dumps(folder)[-1:]))
+    with workspace(folder / ".new") as new, space.limited(new, expected, new):
         facts = _dump_into(new, dataset, live)
         facts["is_manual"] = "INVOCATION_ID" not in os.environ
         save_json(new / "dump.json", facts | {"cluster": facts.get("cluster") or _identity(dataset)})

@@ -39,8 +39,7 @@ def _drill(dataset: Dataset, comparison: Comparison) -> str:
 
 def _replay(series: Series, snapshot: Snapshot) -> str:
     try:
-        with sandbox.replayed(snapshot, {}) as (_, result):
-            return result
+        return sandbox.drill_postgresql(snapshot)
     except ProcessFailure as failure:
         # All later logs would be useless too, so the next pull requests a base backup.
         if failure.status == Unreplayable.STATUS:
