@@ -1011,6 +1011,7 @@ suites:
     tests:
       - "windlass-tests::e2e applications::data::data_moves_without_losing_a_write"
       - "windlass-tests::e2e applications::data::databases_on_another_node_get_folders_and_passwords"
+      - "windlass-tests::e2e applications::data::output_is_unaltered_and_logs_stay_masked"
     inputs:
       - repo-template/components/stacks/
       - tests/lab/images/

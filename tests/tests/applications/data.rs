@@ -64,6 +64,12 @@ fn data_outside_volumes_outlasts_upgrades_and_removals() -> Result<()> {
     run("unsaved", &["vps1", "vps2"])
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn output_is_unaltered_and_logs_stay_masked() -> Result<()> {
+    run("output", &["vps1", "vps2"])
+}
+
 fn run_with_worker(script: &str, names: &[&str]) -> Result<()> {
     let lab = stack_lab(names)?;
     // nspawn covers /proc/kmsg, which keeps the checks' sandbox from starting.

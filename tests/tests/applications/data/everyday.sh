@@ -55,7 +55,7 @@ say vps1 web 'echo fourth error'
 windlass run stacks job diary nightly
 shows windlass app logs diary --grep ERROR
 [[ $said == *'web@vps2 | first'*'web@vps1 | second'*'web@vps2 | third'*'version 2 replaces 1'*fourth* ]] || fail "$said"
-shows windlass app logs diary --grep '<error> of 100%' --grep "key it's" --until "$between"
+shows windlass app logs diary --grep '<error> of 100%' --grep "key \${password}" --until "$between"
 names 'first <Error>' "key \${password}"
 lacks second
 shows windlass app logs diary --grep '.*' --grep error --since "$between"

@@ -61,8 +61,8 @@ names 'crashed at start on vps1' "No module named 'payments'"
 reports "No module named 'payments'" windlass status --format json || fail "the JSON lacks the cause"
 reports 'Worker failed to boot' windlass app logs cms web --failed || fail "the log is gone: $said"
 shows windlass run stacks logs cms setup
-# The rollback has removed the stack, which knew the secret's name.
-names 'set up with <secret>'
+# The rollback has removed the stack.
+names "set up with \${cms_key}"
 reports 'cms: running setup' on vps1 'journalctl -u windlass-stacks' || fail "the journal lacks the steps"
 
 step "a release that starts well"
