@@ -99,7 +99,7 @@ names 'detached ${key} Ошибка'
 step "a failed roll's secret is masked in its report, and on a node that the roll never reached"
 working=$(git rev-parse HEAD)
 set_key failed-k3y-value-tail
-edit shop 's|^  plain:|  job: { <<: *app, x-node: vps2, restart: "no", command: ["sh", "-c", "sh /say.sh job 7; sh /say.sh job 16000 \| busybox tr -s \\" \\"; exit 1"] }\n&|'
+edit shop 's|^  plain:|  job: { <<: *app, x-node: vps2, restart: "no", command: ["sh", "-c", "sh /say.sh job 7; echo job $$KEY; exit 1"] }\n&|'
 said=$(roll 2>&1) && fail "the roll has succeeded"
 names 'job ${key}'
 lacks failed- -tail
