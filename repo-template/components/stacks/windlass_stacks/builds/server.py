@@ -13,6 +13,7 @@ from ..images import facts as image_facts, prefetch
 from ..keep import alerts, layer, saved
 from ..log_archive import archive, search
 from ..log_archive.search_plan import Query
+from ..one_off import containers as one_off
 from ..rendered import parse
 from ..status import usage
 from . import builds, peers as build_peers, transfer as build_transfer
@@ -55,6 +56,8 @@ def _answer(stream: BufferedRWPair) -> None:
             build_peers.write(stream, {"result": saved.answer(service)})
         case {"verb": "unsaved", "stack": stack}:
             build_peers.write(stream, {"result": alerts.answer(stack)})
+        case {"verb": "runs", "stack": stack, "is_ending": is_ending}:
+            build_peers.write(stream, {"result": one_off.answer(stack, is_ending)})
         case {"verb": "tables", "stack": stack}:
             build_peers.write(stream, {"result": {"has_tables": data.has_tables(stack)}})
         case {"verb": "usage", "stack": stack}:
