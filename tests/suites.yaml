@@ -584,6 +584,7 @@ suites:
       - "windlass-tests::e2e forwards::gre::"
       - "windlass-tests::e2e forwards::xinetd::"
       - "windlass-tests::e2e systems::fail2ban::"
+      - "windlass-tests::e2e systems::request_log::"
     inputs:
       - repo-template/components/fail2ban/
       - repo-template/components/firewall/
@@ -593,6 +594,11 @@ suites:
       - tests/lab/gre-stand-in.sh
       - tests/tests/forwards
       - tests/tests/systems/fail2ban.rs
+      - tests/tests/systems/request_log.rs
+      - repo-template/components/haproxy/component.yaml
+      - repo-template/components/haproxy/count-requests.sh
+      - repo-template/components/haproxy/dropped-logs.lua
+      - repo-template/components/haproxy/unit.conf
 
   - name: stored-state
     image: stack
@@ -756,7 +762,7 @@ suites:
       - tests/tests/onboarding/cloudflare.
       - worker/cli/src/doctor_
       - tests/bench/edge.py
-      - tests/components/edge_served.py
+      - tests/components/edge_
       - repo-template/components/bind-
       - repo-template/components/haproxy/
       - worker/adapters/src/check/

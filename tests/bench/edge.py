@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from statistics import median
@@ -65,11 +65,11 @@ def is_listening(port: int) -> bool:
 
 
 @contextmanager
-def haproxy(config: str, port: int) -> Iterator[int]:
+def haproxy(config: str, port: int, program: Sequence[str] = ("haproxy",)) -> Iterator[int]:
     """Yields the process id, once it listens."""
     path, log = Path(f"/run/{port}.cfg"), Path(f"/run/{port}.log")
     path.write_text(config)
-    with log.open("w") as output, subprocess.Popen(["haproxy", "-db", "-f", path], stdout=output, stderr=output) as process:
+    with log.open("w") as output, subprocess.Popen([*program, "-db", "-f", path], stdout=output, stderr=output) as process:
         try:
             while not is_listening(port):
                 if process.poll() is not None:
@@ -86,7 +86,7 @@ def cpu_microseconds(pid: int) -> float:
 
 def measure(config: str) -> tuple[float, float]:
     """Returns the requests a second, and the proxy's processor time for each. Log lines are written and discarded."""
-    with haproxy(config.replace("log /dev/log", "log 127.0.0.1:514"), 80) as pid:
+    with haproxy(re.sub(r"log /\S+", "log 127.0.0.1:514", config), 80) as pid:
         # The edge reuses connections according to the last second's rate.
         subprocess.check_output(WRK)
         before = cpu_microseconds(pid)
@@ -108,7 +108,7 @@ def counting_cost(edge: str) -> tuple[int, float]:
             if journald.poll() is not None:
                 sys.exit("journald has not started")
             time.sleep(0.02)
-        with haproxy(edge.replace("log /dev/log", f"log {JOURNAL}").replace("chroot ", "# "), 80):
+        with haproxy(edge.replace("chroot ", "# "), 80):
             subprocess.check_output([*WRK, "-d5s"])
         journald.terminate()
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -129,7 +129,7 @@ def main() -> None:
         "Plain HAProxy with keep-alive": PLAIN,
         "The same with a request log and `X-Forwarded-For`": PLAIN + LOGGING,
         "Windlass' edge": edge,
-        "The edge with unlimited keep-alive": re.sub(r".*(txn\.closing|txn\.rate|pool-purge-delay).*", "", edge),
+        "The edge with unlimited keep-alive": re.sub(r".*txn\.(closing|rate).*| pool-purge-delay 100ms", "", edge),
         "The edge with a connection for each request": edge.replace(
             "backend site-app\n", "backend site-app\n option http-server-close\n"
         ),

@@ -146,6 +146,18 @@ class Edge(unittest.TestCase):
         self.until(lambda: status("vps1") == "DOWN")
         self.assertEqual(post(self.new_client()), (200, "backup"))
 
+    def test_lines_that_the_journal_did_not_take_are_reported_once_it_does(self):
+        path = Path(f"/var/lib/haproxy{edge.JOURNAL}")
+        path.parent.mkdir(parents=True)
+        journal = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        journal.bind(str(path))
+        path.chmod(0o666)
+        client = self.new_client()
+        for _ in range(1000):
+            post(client)
+        journal.settimeout(20)
+        self.assertTrue(any(b"windlass-dropped-logs" in journal.recv(2048) for _ in range(1000)))
+
     def test_busy_connections_leave_a_replaced_container_and_no_post_fails(self):
         done = Event()
 

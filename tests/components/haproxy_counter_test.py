@@ -5,6 +5,7 @@ import resource
 import shutil
 import subprocess
 import tempfile
+import time
 import unittest
 from collections import namedtuple
 from pathlib import Path
@@ -38,19 +39,26 @@ def logged(
     )
 
 
-def run(lines, *options, periods=(0, 60), sessions="", journal="cat"):
+def run(lines, *options, periods=(0, 60), sessions="", journal="cat", notices="", first=0, is_logging=True, frontend=""):
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        shutil.copy(COMPONENT / "count-requests.sh", folder / "count")
+        script = (COMPONENT / "count-requests.sh").read_text()
+        (folder / "count").write_text(script.replace("/etc/haproxy/", f"{folder}/"))
+        (folder / "haproxy.cfg").write_text(f"frontend local\n    option dontlog-normal\nfrontend https\n    {frontend}\n")
+        (folder / "notices").write_text(notices)
+        (folder / "tests").touch()
         shutil.copy(COMPONENT / "count-requests.awk", folder / "count.awk")
         with (folder / "log").open("w", encoding="latin-1") as log:
             log.writelines(lines)
         (folder / "sessions").write_text(sessions)
-        # Only the first query has an end. The second asks for the next line.
-        next_line = f"echo {START + periods[-1]}.5"
+        # A query without an end asks for the next line, or for the line that tests the log.
+        next_line = f"echo {START + periods[-1]}.5; cat {folder}/tests"
+        other_queries = f"*MESSAGE_ID*) cat {folder}/notices ;; *--system*) echo {first}.5 ;;"
+        tests = folder / "tests" if is_logging else "/dev/null"
         programs = {
-            "journalctl": f'case "$*" in *--until*) {journal} {folder}/log ;; *) {next_line} ;; esac',
-            "socat": f"cat {folder}/sessions",
+            "journalctl": f'case "$*" in {other_queries} *--until*) {journal} {folder}/log ;; *) {next_line} ;; esac',
+            "socat": f'case "$*" in *:8404*) cat >{tests} ;; *) cat {folder}/sessions ;; esac',
+            "sleep": "",
         }
         for program, text in programs.items():
             (folder / program).write_text(f"#!/bin/sh\n{text}\n")
@@ -136,10 +144,16 @@ class Sums(unittest.TestCase):
         for end, timers, failed in [
             ("CH--", "0/0/1/-1/8000", 1),
             ("CQ--", "0/8000/-1/-1/8000", 1),
+            ("CD--", "0/0/1/-1/8000", 1),
             ("CR--", "0/-1/-1/-1/8000", 0),
         ]:
             (row,) = count([logged(status=400, end=end, timers=timers)]).values()
             self.assertEqual(row[:3], (1, 0, failed), end)
+
+    def test_a_stream_that_the_client_resets_soon_has_not_failed(self):
+        for status in [-1, 400, 502]:
+            (row,) = count([logged(status=status, end="CD--", timers="0/0/1/-1/300")]).values()
+            self.assertEqual(row[:3], (1, 0, 0), status)
 
     def test_the_time_ends_with_the_head_of_the_answer(self):
         (row,) = count([logged(timers="900/0/1/19/90000"), logged(status=504, timers="0/0/1/-1/60001")]).values()
@@ -176,3 +190,42 @@ class Sums(unittest.TestCase):
         sessions = "".join(SESSION.format(**waits | other) for other in [{}, {}, *others])
         printed = run([], "--instances", sessions=sessions).stdout.splitlines()
         self.assertEqual(sorted(printed[:-1]), ["waiting shop vps1 2", "waiting shop vps2 1"])
+
+
+class Missing(unittest.TestCase):
+    def reasons(self, ago=0, **keys):
+        end = int(time.time()) - START - ago
+        result = run([], periods=(end - 60, end), **keys)
+        self.assertEqual((result.returncode, result.stderr), (0, ""))
+        return [line.split()[1] for line in result.stdout.splitlines() if line.startswith("missing ")]
+
+    def test_no_requests_are_no_loss(self):
+        self.assertEqual(self.reasons(), [])
+
+    def test_a_log_that_does_not_arrive_counts_only_for_the_present(self):
+        self.assertEqual(self.reasons(is_logging=False), ["not-logged"])
+        self.assertEqual(self.reasons(is_logging=False, ago=3600), [])
+
+    def test_dropped_lines_are_reported_once(self):
+        for notices, wanted in [
+            ("Suppressed 812 messages from haproxy.service\n" * 2, ["rate-limit"]),
+            ("Suppressed 812 messages from docker.service\n", []),
+            ("windlass-dropped-logs 7\nServer site-shop/vps1 is DOWN\n", ["overload"]),
+        ]:
+            self.assertEqual(self.reasons(notices=notices, ago=3600), wanted)
+
+    def test_a_line_of_the_owners_may_only_add_to_the_format(self):
+        for line, wanted in [
+            ("no log", ["own-log"]),
+            ("option dontlog-normal", ["own-log"]),
+            ('log-format "%ci %r"', ["own-log"]),
+            ('log-format "${HAPROXY_HTTP_LOG_FMT} %sslv"', []),
+            ("option httpslog", []),
+            ("# no log", []),
+        ]:
+            self.assertEqual(self.reasons(frontend=line), wanted, line)
+
+    def test_a_journal_that_begins_after_the_installation_has_lost_lines(self):
+        now = int(time.time())
+        self.assertEqual(self.reasons(ago=3600, first=now + 60), ["expired"])
+        self.assertEqual(self.reasons(ago=3600, first=now - 60), [])

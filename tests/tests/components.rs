@@ -120,14 +120,30 @@ fn their_postgresql_users_have_only_what_is_defined() -> Result<()> {
     Ok(())
 }
 
-#[test]
-#[ignore = "lab: needs root"]
-fn their_edge_rests_its_checks_and_leaves_a_replaced_container() -> Result<()> {
+fn run_edge_tests(file: &str) -> Result<()> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/components");
     let mut python = Command::new("/usr/bin/python3");
-    python.args(["-B", "edge_served.py"]);
+    python.args(["-B", file]);
     Said::of(python.env("WINDLASS_BIN", program()?).current_dir(folder))?
         .ended(0)
         .hides("Ran 0 tests");
     Ok(())
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn their_edge_rests_its_checks_and_leaves_a_replaced_container() -> Result<()> {
+    run_edge_tests("edge_served.py")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn their_edge_repeats_only_a_get_and_only_once() -> Result<()> {
+    run_edge_tests("edge_repeats.py")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn their_edge_verifies_public_targets() -> Result<()> {
+    run_edge_tests("edge_targets.py")
 }

@@ -11,6 +11,7 @@ mod manual;
 mod mesh;
 mod people;
 mod reload;
+mod request_log;
 mod router;
 mod secrets;
 mod takeover;

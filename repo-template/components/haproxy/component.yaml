@@ -67,6 +67,7 @@ var_types:
   frontend: { description: 'In a site: lines of both frontends.', type: lines }
   server: { description: 'In a site or forward: options of each of its servers.', type: lines }
   crt_list: { description: 'In a site: options for its hosts in the crt-list.', type: lines }
+  ca: { description: "In a site with `scheme: https`: the certificates, in PEM, that its servers are verified with instead of the public CAs.", type: lines }
   probe: { description: 'In a forward: `true` adds a gate that connects to its target.', type: boolean }
 
 carries: [http, tcp]
@@ -101,6 +102,9 @@ definition_vars:
     # Options for its hosts in the crt-list: verify optional ca-file /etc/haproxy/ca/office.pem
     crt_list:
       refuse: [{ pattern: '[\[\]]', hint: write the options without brackets }, *comment]
+    # Its servers' own CA, or their self-signed certificate.
+    ca:
+      refuse: [{ pattern: 'PRIVATE KEY', hint: write only the certificate }]
     # For its redirects: to https, of `redirect_from`, and to a URL.
     redirect_code: {}
   forwards:
@@ -142,6 +146,14 @@ files:
     template: haproxy.cfg.tera
     mode: "0640"
     owner: root:haproxy
+  - { path: /etc/haproxy/unanswered.lua, source: unanswered.lua }
+  - { path: /etc/haproxy/dropped-logs.lua, source: dropped-logs.lua }
+  - { path: &unit /etc/systemd/system/haproxy.service.d/10-windlass.conf, source: unit.conf }
+  - each: route in routes
+    when: route.protocol == "http" and route.vars?.haproxy?.ca
+    path: /etc/haproxy/ca/{{ route.id }}.pem
+    content: |
+      {{ route.vars.haproxy.ca }}
   # This `each` has one item, and only names the list.
   - each: stack_ports in [[o.port | int for o in offers.stack_ports | default(value=[])] | unique]
     when: '[r for r in routes if r.port and r.port in stack_ports and r.health?.path == "/"] | length > 0'
@@ -236,6 +248,17 @@ takeover:
       {% endfor -%}
 
 apply:
+  # A restart would end connections, so a running HAProxy gets the unit's mount here.
+  - when: *unit
+    label: give haproxy the journal's socket
+    run: |
+      systemctl daemon-reload
+      master=$(systemctl show --property MainPID --value haproxy)
+      folder=/var/lib/haproxy/run/systemd/journal
+      if [ "$master" != 0 ] && [ ! -S "/proc/$master/root$folder/dev-log" ]; then
+          (umask 022 && mkdir -p "$folder")
+          nsenter --mount --target "$master" mount --bind -o ro /run/systemd/journal "$folder"
+      fi
   # A renewal: the running HAProxy takes the certificates, and no connection notices.
   - when: [/etc/haproxy/certs/*, /etc/haproxy/crt-list.txt]
     alone: true
@@ -248,6 +271,10 @@ apply:
     label: reload haproxy
     run: '{% include "reload.sh.tera" %}'
     timeout: 60s
+  # systemd passes the limit on to journald only when it starts one of the unit's commands.
+  - when: *unit
+    label: raise the rate limit of haproxy's log
+    run: '[ -L /run/systemd/units/log-rate-limit-burst:haproxy.service ] || systemctl reload haproxy'
 
 gates:
   - http: { site: every, from: worker }

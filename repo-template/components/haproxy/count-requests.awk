@@ -42,9 +42,10 @@ substr($6, 1, 5) == "site-" && split($7, timer, "/") == 5 && (quote = index($0, 
     while (period < periods && $1 + 0 >= BOUND[period + 1]) period++
     while (period > 1 && $1 + 0 < BOUND[period]) period--
 
-    # A client that leaves before the answer gets a made-up status. After a long wait, it has given up.
-    has_left = $12 ~ /^[Cc][^DL]/
-    has_failed = has_left ? $12 ~ /^C[QCH]/ && timer[5] + 0 >= 1000 * LONG_WAIT : $8 >= 500 || $8 < 100
+    # A client that leaves before the answer gets a made-up status. After a long wait, it has given up. A stream
+    # that the client resets ends in the phase D, even without an answer.
+    has_left = $12 ~ /^[Cc][^DL]/ || $12 ~ /^CD/ && timer[4] < 0
+    has_failed = has_left ? $12 ~ /^C[QCHD]/ && timer[5] + 0 >= 1000 * LONG_WAIT : $8 >= 500 || $8 < 100
     has_succeeded = !has_left && !has_failed && $8 < 400
     split(substr($0, quote + 2), request, " ")
     room = has_failed ? 2 : $8 != 404

@@ -78,6 +78,11 @@ pub(super) fn site_keys(
     }
     if first.has("ssl") {
         keys.push_str("scheme: https\n");
+        let is_public = !first.is_private() && node_at(model, &first.host).is_none();
+        if is_public && first.has_value("verify", "none") {
+            let reason = "HAProxy accepted any certificate; the site verifies a public server's, and needs `vars.haproxy.ca` for a self-signed one";
+            item.notes.insert(first.at.review(reason));
+        }
     } else if first.has_value("proto", "h2") {
         keys.push_str("scheme: h2c\n");
     }

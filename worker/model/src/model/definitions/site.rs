@@ -196,7 +196,7 @@ impl Site {
 pub enum Scheme {
     #[default]
     Http,
-    /// TLS without certificate verification, with HTTP/2 if offered.
+    /// TLS, with HTTP/2 if offered. The certificate of a public `on.address` is verified.
     Https,
     /// HTTP/2 without TLS, for gRPC.
     H2c,
