@@ -72,7 +72,7 @@ pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Re
     let summary = traffic::summary(&*nodes, &observed, store.as_ref(), sites, &period).await?;
     let text = || summary.text(named.is_some(), &session.output.layout(), &Zoned::now());
     session.output.result(&summary, text)?;
-    Ok(if summary.unread.is_empty() {
+    Ok(if summary.is_complete() {
         best
     } else {
         Exit::Findings

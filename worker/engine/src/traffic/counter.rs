@@ -1,12 +1,13 @@
 //! The protocol of an edge's request counter, which docs/component-yaml.md describes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use windlass_model::model::names::Label;
 use windlass_model::shell::shell_quote;
 use windlass_render::render::RequestCounter;
 
+use super::gaps::CountLoss;
 use super::route::RequestRoute;
 use super::sums::{RequestSums, RouteSums};
 use super::tally::Tally;
@@ -40,6 +41,8 @@ pub struct EdgeCount {
     pub rows: Vec<CountedRow>,
     /// By site and instance, the requests that have had no answer for five seconds.
     pub waiting: BTreeMap<(Label, String), u64>,
+    /// Why the rows lack requests, if they do.
+    pub missing: BTreeSet<CountLoss>,
     /// Up to when the node has counted, by its clock. It differs from the query's last time if
     /// that is still to come, the rows did not fit, or nothing was logged after it.
     pub end: i64,
@@ -68,6 +71,7 @@ impl EdgeCount {
                     let key = site.parse().ok().map(|site| (site, instance.to_owned()));
                     count.waiting.extend(key.zip(requests.parse().ok()));
                 }
+                ["missing", why] => count.missing.extend(CountLoss::parse(why)),
                 ["end", time] if output.ends_with('\n') => {
                     count.end = time.parse().ok()?;
                     return Some(count);

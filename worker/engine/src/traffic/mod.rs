@@ -4,6 +4,7 @@
 //! Times are in seconds since 1970, as the edges count them.
 
 mod counter;
+mod gaps;
 mod gate;
 mod rise;
 mod route;
@@ -19,6 +20,7 @@ mod verdict;
 mod watch;
 
 pub use counter::{CountQuery, CountedRow, EdgeCount};
+pub use gaps::{CountGap, CountGaps, CountLoss};
 pub use gate::{GatedSite, TrafficGate, is_return, lineage};
 pub use rise::Rise;
 pub use route::{RequestRoute, RouteScope};

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 use futures_util::future::join_all;
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use tokio::sync::watch::Receiver;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::queue::QueueBackend;
@@ -69,6 +70,8 @@ impl PeriodicTask for TrafficMonitor {
         };
         let now = now.as_second();
         let failing = Box::pin(self.count(&health, &nodes, &mut before, now)).await?;
+        // These periods are not counted again if a later step fails.
+        self.view.watch.gaps.clone_from(&before.gaps);
         self.view.is_counted = CountingEdge::all(&health.facts.observed).next().is_some();
         self.read_releases(&health.facts.topology.model).await?;
         let watch = Box::pin(self.judge(&health, &nodes, before, failing, now)).await?;
@@ -137,6 +140,7 @@ impl TrafficMonitor {
         marks.extend(watch.sites.values().find_map(|site| site.mark(now)));
         let (counted, marks) = (store.counted_until().await?, &marks);
         let edges = Vec::from_iter(CountingEdge::all(&health.facts.observed));
+        let gaps = &Mutex::new(std::mem::take(&mut watch.gaps));
         let mut reading = Vec::new();
         for edge in &edges {
             let mut from = counted
@@ -152,6 +156,8 @@ impl TrafficMonitor {
                         .filter(|(_, it)| it.traffic.total().tally.failed > 0);
                     failing.extend(failed.map(|(site, _)| site.clone()));
                     store.add(edge.node, page.slots, page.until).await?;
+                    gaps.lock()
+                        .add(edge.node, &page.missing, &(from..page.until));
                     from = page.until;
                 }
                 anyhow::Ok(failing)
@@ -174,6 +180,8 @@ impl TrafficMonitor {
                 }
             }
         }
+        watch.gaps = std::mem::take(&mut *gaps.lock());
+        watch.gaps.prune(now);
         Ok(failing)
     }
 
@@ -210,6 +218,9 @@ impl TrafficMonitor {
         let (reconciler, mut watch) = (&self.deployer.reconciler, StoredWatch::default());
         watch.unread = std::mem::take(&mut before.unread);
         watch.attempted = before.attempted;
+        watch.gaps = std::mem::take(&mut before.gaps);
+        let mut sites = health.facts.topology.model.sites.values();
+        watch.is_muted = !sites.any(|site| site.further().traffic().alert);
         due.extend(before.sites.keys().cloned());
         if due.is_empty() {
             return Ok(watch);

@@ -1,11 +1,12 @@
 //! Runs an edge's request counter.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use windlass_adapters::ports::NodeWriter;
 use windlass_engine::observed::Observed;
-use windlass_engine::traffic::{CountQuery, EdgeCount, TrafficSlot, next_page};
+use windlass_engine::traffic::{CountLoss, CountQuery, EdgeCount, TrafficSlot, next_page};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::reason::CommandEnd;
@@ -50,6 +51,7 @@ pub(crate) struct CountingEdge<'a> {
 /// The slots of one call, and the time from which the next one continues.
 pub(crate) struct CountedPage {
     pub(crate) slots: Vec<(Label, TrafficSlot)>,
+    pub(crate) missing: BTreeSet<CountLoss>,
     pub(crate) until: i64,
 }
 
@@ -75,6 +77,7 @@ impl<'a> CountingEdge<'a> {
         let count = count(nodes, self.node, &self.counter, &query).await?;
         Ok((count.end > period.start).then(|| CountedPage {
             slots: TrafficSlot::of_count(&query, &count),
+            missing: count.missing.clone(),
             until: count.end.min(period.end),
         }))
     }

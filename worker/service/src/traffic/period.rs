@@ -1,6 +1,6 @@
 //! Sums up a period: from a worker's history, and from the edges' logs for what that lacks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use anyhow::{Result, ensure};
@@ -10,12 +10,13 @@ use windlass_adapters::ports::NodeWriter;
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::traffic::TrafficStore;
 use windlass_engine::observed::{NodeObservation, Observed};
-use windlass_engine::traffic::{Resolution, SiteTraffic};
+use windlass_engine::traffic::{CountGaps, CountLoss, Resolution, SiteTraffic};
 use windlass_model::model::names::Label;
 use windlass_model::model::{DefinedExt as _, Model};
 use windlass_report::report::traffic::{SiteSummary, TrafficSummary};
 
 use super::edges::CountingEdge;
+use super::view::StoredWatch;
 
 /// Of a site in a whole period.
 const MOST_ROUTES: usize = 500;
@@ -91,6 +92,12 @@ pub async fn summary(
             break;
         }
     }
+    let mut gaps = CountGaps::default();
+    if let Some(store) = store
+        && let Some((_, watch)) = store.watch::<StoredWatch>().await?
+    {
+        gaps = watch.gaps;
+    }
     let edges = Vec::from_iter(CountingEdge::all(observed));
     ensure!(
         !(edges.is_empty() && counted.is_empty())
@@ -107,9 +114,12 @@ pub async fn summary(
     let mut unread = BTreeMap::new();
     for (edge, logged) in edges.iter().zip(join_all(rest).await) {
         match logged {
-            Ok(sites) => {
-                for (site, more) in sites {
+            Ok(logged) => {
+                for (site, more) in logged.sites {
                     traffic.entry(site).or_default().add(&more);
+                }
+                for (losses, period) in &logged.missing {
+                    gaps.add(edge.node, losses, period);
                 }
             }
             Err(error) => drop(unread.insert(edge.node.clone(), format!("{error:#}"))),
@@ -128,29 +138,43 @@ pub async fn summary(
         let own = traffic.remove(&site).unwrap_or_default();
         SiteSummary::new(site, stack, &own)
     });
-    Ok(TrafficSummary {
+    let mut summary = TrafficSummary {
         since: Timestamp::from_second(start)?,
         until: Timestamp::from_second(end)?,
         sites: sites.collect(),
         unread,
-    })
+        gaps: Vec::new(),
+    };
+    for gap in gaps.within(start..end) {
+        summary.add_gap(gap)?;
+    }
+    Ok(summary)
+}
+
+#[derive(Default)]
+struct LoggedTraffic {
+    sites: BTreeMap<Label, SiteTraffic>,
+    missing: Vec<(BTreeSet<CountLoss>, Range<i64>)>,
 }
 
 async fn logged_traffic(
     nodes: &impl NodeWriter,
     edge: &CountingEdge<'_>,
     mut seconds: Range<i64>,
-) -> Result<BTreeMap<Label, SiteTraffic>> {
-    let mut sites: BTreeMap<Label, SiteTraffic> = BTreeMap::new();
+) -> Result<LoggedTraffic> {
+    let mut logged = LoggedTraffic::default();
     while let Some(page) = edge.page(nodes, seconds.clone(), &[]).await? {
         for (site, slot) in page.slots {
-            let traffic = sites.entry(site).or_default();
+            let traffic = logged.sites.entry(site).or_default();
             traffic.add(&slot.traffic);
             traffic.bound(MOST_ROUTES);
         }
+        logged
+            .missing
+            .push((page.missing, seconds.start..page.until));
         seconds.start = page.until;
     }
-    Ok(sites)
+    Ok(logged)
 }
 
 #[cfg(test)]

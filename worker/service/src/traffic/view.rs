@@ -8,7 +8,7 @@ use jiff::{Timestamp, Zoned};
 use serde::{Deserialize, Serialize};
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::traffic::TrafficStore;
-use windlass_engine::traffic::{SiteRelease, SiteWatch};
+use windlass_engine::traffic::{CountGaps, SiteRelease, SiteWatch};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::names::Label;
 use windlass_report::report::alert::Alert;
@@ -16,7 +16,7 @@ use windlass_report::report::traffic::{TrafficAlert, uncounted};
 
 /// Seconds after which the stored alerts are those of a worker that has stopped.
 const STALE: i64 = 10 * 60;
-/// Seconds for which a counter may fail without an alert.
+/// Seconds for which a counter may fail, or miss requests, without an alert.
 const UNCOUNTED: i64 = 5 * 60;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -26,6 +26,12 @@ pub(crate) struct StoredWatch {
     pub(crate) alerts: Vec<TrafficAlert>,
     /// Since when an edge's requests cannot be counted, and why.
     pub(crate) unread: BTreeMap<NodeName, (i64, String)>,
+    /// When the stored counts are too low.
+    #[serde(default)]
+    pub(crate) gaps: CountGaps,
+    /// No site wants alerts about its traffic, so gaps raise none either.
+    #[serde(default)]
+    pub(crate) is_muted: bool,
     /// The start of the last attempt to count them.
     #[serde(skip)]
     pub(crate) attempted: i64,
@@ -39,10 +45,18 @@ impl StoredWatch {
             .iter()
             .filter(move |(_, (since, _))| *since <= latest);
         let unanswered = Timestamp::from_second(self.attempted).ok();
-        lasting.map(move |(edge, (_, error))| Alert {
-            unanswered,
-            ..uncounted(edge, error)
-        })
+        let mut alerts = BTreeMap::new();
+        for (edge, (_, error)) in lasting {
+            let mut alert = uncounted(edge, error);
+            alert.unanswered = unanswered;
+            alerts.insert(edge, alert);
+        }
+        let gaps = self.gaps.lasting(UNCOUNTED, now.timestamp().as_second());
+        for gap in gaps.filter(|_| !self.is_muted) {
+            let alert = || uncounted(&gap.edge, &gap.loss.to_string());
+            alerts.entry(&gap.edge).or_insert_with(alert);
+        }
+        alerts.into_values()
     }
 }
 
@@ -69,4 +83,32 @@ pub async fn stored_alerts(state: &Path, cluster: &ClusterName) -> Result<Vec<Al
     let watch = current.unzip().1.unwrap_or_default();
     let alerts = watch.alerts.iter().map(|alert| alert.alert(&now));
     Ok(alerts.chain(watch.uncounted(&now)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_engine::traffic::CountLoss;
+
+    use super::*;
+
+    #[test]
+    fn an_edge_that_keeps_missing_requests_has_one_alert() {
+        let now = Timestamp::from_second(1000)
+            .unwrap()
+            .to_zoned(jiff::tz::TimeZone::UTC);
+        let stored_by_0_7 = r#"{"sites": {}, "alerts": [], "unread": {}}"#;
+        let mut watch: StoredWatch = serde_json::from_str(stored_by_0_7).unwrap();
+        let subjects =
+            |watch: &StoredWatch| Vec::from_iter(watch.uncounted(&now).map(|it| it.key.subject));
+        let losses = BTreeSet::from([CountLoss::RateLimit, CountLoss::NotLogged]);
+        watch
+            .gaps
+            .add(&"vps1".parse().unwrap(), &losses, &(700..1000));
+        watch
+            .gaps
+            .add(&"vps2".parse().unwrap(), &losses, &(940..1000));
+        assert_eq!(subjects(&watch), ["requests/vps1"]);
+        watch.is_muted = true;
+        assert!(subjects(&watch).is_empty());
+    }
 }

@@ -1,5 +1,7 @@
 use super::count;
-use crate::traffic::{EdgeCount, RequestRoute, RequestSums, SiteTraffic, is_return, next_page};
+use crate::traffic::{
+    CountGaps, EdgeCount, RequestRoute, RequestSums, SiteTraffic, is_return, next_page,
+};
 
 #[test]
 fn a_route_with_anything_but_plain_characters_is_other() {
@@ -37,6 +39,43 @@ fn cut_output_is_refused_and_a_damaged_row_is_skipped() {
     ];
     let output = damaged.map(|(from, to)| row.replace(from, to)).concat() + row + "end 170\n";
     assert_eq!(EdgeCount::parse(&output).unwrap().rows.len(), 1);
+}
+
+/// The gaps after one count for each minute, in which the counter gives this reason unless it is `-`.
+fn gaps_after(minutes: &str) -> CountGaps {
+    let mut gaps = CountGaps::default();
+    for (minute, why) in (0..).zip(minutes.split(' ')) {
+        let count = EdgeCount::parse(&format!("missing {why}\nend 0\n")).unwrap();
+        let period = minute * 60..minute * 60 + 60;
+        gaps.add(&"vps1".parse().unwrap(), &count.missing, &period);
+    }
+    gaps
+}
+
+#[test]
+fn losses_close_to_each_other_are_one_gap_until_its_counts_are_gone() {
+    let mut gaps = gaps_after("overload - overload - - - overload not-logged");
+    let periods =
+        |gaps: &CountGaps, period| Vec::from_iter(gaps.within(period).map(|it| it.period));
+    assert_eq!(periods(&gaps, 0..999), [0..180, 360..420, 420..480]);
+    assert_eq!(periods(&gaps, 100..400), [100..180, 360..400]);
+    assert!(periods(&gaps, 180..360).is_empty());
+    gaps.prune(30 * 86_400 + 3600 + 180);
+    assert_eq!(periods(&gaps, 0..999), [360..420, 420..480]);
+}
+
+#[test]
+fn only_a_long_gap_that_still_grows_is_lasting() {
+    for (minutes, now, wanted) in [
+        ("rate-limit - rate-limit - rate-limit", 300, 1),
+        ("own-log own-log own-log own-log own-log", 420, 1),
+        ("own-log own-log own-log own-log own-log", 421, 0),
+        ("- not-logged not-logged not-logged not-logged", 300, 0),
+        ("expired expired expired expired expired", 300, 0),
+    ] {
+        let lasting = gaps_after(minutes).lasting(300, now).count();
+        assert_eq!(lasting, wanted, "{minutes} at {now}");
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use jiff::{Timestamp, Zoned};
 use schemars::JsonSchema;
 use serde::Serialize;
-use windlass_engine::traffic::{DURATION_BOUNDS, RequestSums, SiteTraffic};
+use windlass_engine::traffic::{CountGap, CountLoss, DURATION_BOUNDS, RequestSums, SiteTraffic};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 
@@ -29,6 +29,18 @@ pub struct TrafficSummary {
     pub sites: Vec<SiteSummary>,
     /// The edges whose latest requests are missing, with the reason.
     pub unread: BTreeMap<NodeName, String>,
+    /// The periods in which the figures are too low, because an edge's log lacks requests.
+    pub gaps: Vec<GapSummary>,
+}
+
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct GapSummary {
+    pub edge: NodeName,
+    #[schemars(with = "String")]
+    pub since: Timestamp,
+    #[schemars(with = "String")]
+    pub until: Timestamp,
+    pub reason: CountLoss,
 }
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -148,6 +160,20 @@ impl SiteSummary {
 }
 
 impl TrafficSummary {
+    pub fn add_gap(&mut self, gap: CountGap) -> Result<(), jiff::Error> {
+        self.gaps.push(GapSummary {
+            edge: gap.edge,
+            since: Timestamp::from_second(gap.period.start)?,
+            until: Timestamp::from_second(gap.period.end)?,
+            reason: gap.loss,
+        });
+        Ok(())
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.unread.is_empty() && self.gaps.is_empty()
+    }
+
     pub fn text(&self, with_routes: bool, layout: &Layout, now: &Zoned) -> String {
         let [since, until] = [self.since, self.until].map(|time| moment(time, now));
         let period = format!(
@@ -187,6 +213,17 @@ impl TrafficSummary {
         for (node, why) in &self.unread {
             let missing = Text::from(format!("The latest requests at {node} are missing: "));
             text += &layout.paragraph(&missing.join(Text::told(why)).ended());
+        }
+        let earlier = self.gaps.len().saturating_sub(MOST_PRINTED);
+        for gap in &self.gaps[earlier..] {
+            let [since, until] = [gap.since, gap.until].map(|time| moment(time, now));
+            let (edge, why) = (&gap.edge, gap.reason);
+            let missing = format!("Requests at {edge} are missing from {since} to {until}: {why}.");
+            text += &layout.paragraph(&missing.into());
+        }
+        if earlier > 0 {
+            let more = format!("`--format json` lists {earlier} more of these gaps.");
+            text += &layout.paragraph(&more.into());
         }
         text
     }
