@@ -8,7 +8,7 @@ use windlass_adapters::store::clusters::ClusterRecord;
 use windlass_adapters::store::latest_roll::ROLLBACK;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
-use windlass_model::ids::ClusterName;
+use windlass_model::ids::{ClusterName, NodeName};
 use windlass_report::preview::repeats;
 use windlass_report::report::alert::Alert;
 use windlass_report::report::message::{Level, Message, Text};
