@@ -53,6 +53,13 @@ impl<'a> ExplainedFailure<'a> {
         )
     }
 
+    /// The `text` that this was parsed from, with another cause.
+    pub fn with_cause(&self, text: &str, cause: &str) -> String {
+        let (start, rest) = text.split_once(CAUSE).unwrap_or_default();
+        let end = rest.strip_prefix(self.cause).unwrap_or_default();
+        format!("{start}{CAUSE}{cause}{end}")
+    }
+
     /// Any text up to where such a cause begins.
     pub fn before_cause(text: &str) -> Option<&str> {
         text.split_once(CAUSE).map(|(start, _)| start)

@@ -188,8 +188,7 @@ fn shortest(first: &str, cluster: &ClusterName, limits: &CommentLimits) -> Strin
 pub(super) fn steps(steps: &[Step], reach: Option<&Text>) -> String {
     let step = |step: &Step| {
         let mut line = led(&step.text);
-        let more = step.command.iter().chain(&step.evidence);
-        more.for_each(|more| line.push_str(&format!(" {}", code(more))));
+        line.extend(step.command.iter().map(|it| format!(" {}", code(it))));
         line
     };
     let lines: Vec<String> = steps.iter().map(step).chain(reach.map(text)).collect();

@@ -23,6 +23,7 @@ use super::words::{MOST, capital, nodes, of_nodes, sentence, verb};
 use crate::report::effects::{self, Tense};
 use crate::report::failure::{explained_action, explanation, gate_name, headline, http_answer};
 use crate::report::message::{Level, Message, Step, Text};
+use crate::report::public::Public as _;
 
 /// Characters of a regression in the first line.
 const LONGEST_REGRESSION: usize = 200;
@@ -30,8 +31,18 @@ const LONGEST_REGRESSION: usize = 200;
 const LATER: &str =
     "Until this is resolved, later merges may fail too. If they cannot wait, revert this one.";
 
-/// The sentences for comment, page and notification. `limits` says how people type commands.
+/// The sentences for a forge, which gets only their public parts. `limits` says how people type
+/// commands.
 pub(super) fn describe_roll(result: &MergeResult<'_>, limits: &CommentLimits) -> Message {
+    let outcome = &result.after.outcome.public();
+    let after = PostMerge {
+        outcome,
+        ..result.after
+    };
+    describe_result(&MergeResult { after, ..*result }, limits).public()
+}
+
+fn describe_result(result: &MergeResult<'_>, limits: &CommentLimits) -> Message {
     let after = &result.after;
     let mut message = describe_outcome(after, limits);
     match result.sequel {
@@ -117,8 +128,17 @@ fn describe_outcome(after: &PostMerge<'_>, limits: &CommentLimits) -> Message {
         Outcome::RolledOut { nodes, skipped } => behind(rolled_out(after, nodes, of), skipped),
         Outcome::RolledBack { failure, kept, .. } => rolled_back(after, failure, kept, limits),
         Outcome::Overtaken { by, nodes, left } => overtaken(after, by, (nodes, left), of),
-        Outcome::TakenBack { nodes: back } if back.is_empty() => fine("Nothing was rolled back."),
-        Outcome::TakenBack { nodes: back } => {
+        Outcome::TakenBack { nodes: back, .. } if back.is_empty() => {
+            fine("Nothing was rolled back.")
+        }
+        Outcome::TakenBack { deferred, .. } if !deferred.is_empty() => {
+            let words = format!(
+                "The rollback is not finished: {}",
+                not_returned(deferred, of)
+            );
+            Message::new(Level::Attention, words)
+        }
+        Outcome::TakenBack { nodes: back, .. } => {
             let (on, hold) = (nodes(back, of), verb(back.len(), "run", "runs"));
             let words = format!("Rolled back manually: {on} {hold} the previous release.");
             Message::new(Level::Attention, words)
@@ -190,6 +210,13 @@ fn behind(mut message: Message, skipped: &[Skipped]) -> Message {
     message
 }
 
+fn not_returned(deferred: &[NodeName], of: usize) -> String {
+    format!(
+        "The services of {} can still run the new release.",
+        nodes(deferred, of)
+    )
+}
+
 fn rolled_back(
     after: &PostMerge<'_>,
     failure: &RollFailure,
@@ -197,7 +224,9 @@ fn rolled_back(
     limits: &CommentLimits,
 ) -> Message {
     let of = of_nodes(after.reviewed);
+    let deferred = after.outcome.deferred();
     let holds = match kept.is_empty() {
+        _ if !deferred.is_empty() => not_returned(deferred, of),
         true => "Every node runs its previous release.".to_owned(),
         false => {
             let keep = verb(kept.len(), "keep", "keeps");
@@ -228,12 +257,7 @@ fn rolled_back(
         let words = format!("Start the {what}: nothing answered on {ports} before the merge.");
         message = message.step(Text::from(words).join(Text::fill(" Then comment {}.", [retry])));
     } else {
-        // The error of a visitor's request may quote that visitor, and a project may be public.
-        let is_public =
-            |step: &Step| step.evidence.is_empty() || failure.what != Regression::FAILURE;
-        message
-            .steps
-            .extend(explanation(&failure.message).into_iter().filter(is_public));
+        message.steps.extend(explanation(&failure.message));
         message.steps.extend(look_first(failure));
         let again = "Push a fix, or comment {} to retry.";
         message = message.step(Text::fill(again, [retry]));

@@ -47,6 +47,7 @@ use crate::report::commands::CommandDiff;
 use crate::report::conflict::ConflictDiff;
 use crate::report::diff::SharedDiff;
 use crate::report::findings::{Style, one};
+use crate::report::public::{Public, public_reason};
 
 pub use comment::{ClosedReason, closed_comment, comment, comment_waiting};
 pub use limits::{CommentLimits, ForgeKind};
@@ -278,9 +279,39 @@ impl Preview {
     }
 }
 
+/// A finding about the nodes can quote why they rolled back. Earlier releases stored that.
+impl Public for Preview {
+    fn public(&self) -> Self {
+        Self {
+            findings: self.findings.public(),
+            blocked: self.blocked.public(),
+            ..self.clone()
+        }
+    }
+}
+
+impl Public for Blocked {
+    fn public(&self) -> Self {
+        Self {
+            why: public_reason(&self.why),
+            since: self.since,
+            finding: self.finding.as_ref().map(|it| Box::new(it.public())),
+        }
+    }
+}
+
+impl Public for RenderedFinding {
+    fn public(&self) -> Self {
+        match self.finding.public() == self.finding {
+            true => self.clone(),
+            false => Self::from_finding(&self.finding, &Snapshot::default()),
+        }
+    }
+}
+
 impl RenderedFinding {
     pub fn from_finding(finding: &Finding, snapshot: &Snapshot) -> Self {
-        let mut finding = finding.clone();
+        let mut finding = finding.public();
         // People who read a request comment there, and have no shell on the worker.
         let hint = finding.hint.as_mut();
         if let Some(hint) = hint.filter(|_| finding.code == QUARANTINED) {

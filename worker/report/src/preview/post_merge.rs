@@ -17,6 +17,7 @@ use super::refusal::first_error;
 use super::words::sentence;
 use super::{Preview, RenderedFinding, commands, differences};
 use crate::report::message::{Level, Message, Text};
+use crate::report::public::Public as _;
 
 pub fn post_merge(after: PostMerge<'_>, limits: &CommentLimits) -> String {
     result_comment(&MergeResult::alone(after), limits)
@@ -46,7 +47,7 @@ pub fn result_comment(result: &MergeResult<'_>, limits: &CommentLimits) -> Strin
         (Outcome::RolledOut { .. } | Outcome::Overtaken { .. }, _) => outside(&shown.effects),
         _ => None,
     };
-    let mut parts: Vec<CommentPart<'_>> = log(outcome).into_iter().collect();
+    let mut parts: Vec<CommentPart<'_>> = causes(&outcome.public()).into_iter().collect();
     parts.extend(commands::changed(shown));
     match after.planned {
         Some(planned) => parts.extend(differences::compared(reviewed, planned)),
@@ -64,8 +65,8 @@ pub fn result_comment(result: &MergeResult<'_>, limits: &CommentLimits) -> Strin
     .compose(limits)
 }
 
-/// The last lines of the service that failed, with equal ones counted.
-fn log(outcome: &Outcome) -> Option<CommentPart<'static>> {
+/// Where to look, and a regression's entries, with equal lines counted.
+fn causes(outcome: &Outcome) -> Option<CommentPart<'static>> {
     let failure = match outcome {
         Outcome::RolledBack { failure, .. } => failure,
         Outcome::Stuck { failure, .. } => failure.as_ref()?,
@@ -84,13 +85,13 @@ fn log(outcome: &Outcome) -> Option<CommentPart<'static>> {
     });
     let lines: Vec<String> = lines.collect();
     (!lines.is_empty()).then(|| CommentPart {
-        summary: format!("Causes and log on {}", failure.node),
+        summary: format!("Causes on {}", failure.node),
         items: Box::new(std::iter::once(fence(
             "text",
             lines.iter().map(String::as_str),
         ))),
         count: 1,
-        what: "log",
+        what: "list of causes",
     })
 }
 

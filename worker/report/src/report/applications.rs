@@ -9,11 +9,13 @@ use windlass_model::ids::NodeName;
 use windlass_model::stored::ApplicationOutput;
 
 use super::escape::clean;
+use super::public::Public;
 use super::terminal::Layout;
 
 const LONGEST_NAME: usize = 80;
 const LONGEST_REASON: usize = 300;
 const LONGEST_CAUSE: usize = 160;
+const TIMED_OUT: &str = "its check timed out";
 
 /// The worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -33,6 +35,9 @@ pub struct ApplicationState {
     pub version: Option<String>,
     /// Why it is not healthy.
     pub reason: Option<String>,
+    /// The part of `reason` that quotes no log.
+    #[serde(skip)]
+    public_reason: Option<String>,
 }
 
 impl ApplicationState {
@@ -40,6 +45,7 @@ impl ApplicationState {
         health: ApplicationHealth::Unknown,
         version: None,
         reason: None,
+        public_reason: None,
     };
 
     /// `exit`: `None` if the command timed out.
@@ -50,15 +56,20 @@ impl ApplicationState {
             Some((cause, detail)) => format!("{cause}: {detail}"),
             None => reason.to_owned(),
         };
-        let (health, reason) = match exit {
-            Some(0) => (ApplicationHealth::Healthy, ""),
-            Some(_) => (ApplicationHealth::Unhealthy, reason.as_str()),
-            None => (ApplicationHealth::Unhealthy, "its check timed out"),
+        let (health, reason, public_reason) = match exit {
+            Some(0) => (ApplicationHealth::Healthy, "", None),
+            Some(_) => (ApplicationHealth::Unhealthy, reason.as_str(), cause(output)),
+            None => (
+                ApplicationHealth::Unhealthy,
+                TIMED_OUT,
+                Some(TIMED_OUT.to_owned()),
+            ),
         };
         Self {
             health,
             version: shown(version, LONGEST_NAME),
             reason: shown(reason, LONGEST_REASON),
+            public_reason,
         }
     }
 
@@ -106,6 +117,16 @@ fn shown(text: &str, longest: usize) -> Option<String> {
 /// By application, then by node. A node that does not run an application is left out.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ApplicationTable(BTreeMap<String, BTreeMap<NodeName, ApplicationState>>);
+
+impl Public for ApplicationTable {
+    fn public(&self) -> Self {
+        let mut table = self.clone();
+        for state in table.0.values_mut().flat_map(BTreeMap::values_mut) {
+            state.reason.clone_from(&state.public_reason);
+        }
+        table
+    }
+}
 
 impl ApplicationTable {
     pub fn is_empty(&self) -> bool {

@@ -8,6 +8,7 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::{ExplainedFailure, GateFailure};
 
 use super::message::{Step, Text};
+use super::public::Public as _;
 
 /// "Rolled back: http://blog.example.org/ answered 503 on vps1."
 pub fn rolled_back(failure: &RollFailure) -> Text {
@@ -58,7 +59,7 @@ pub fn headline(message: &str) -> Option<Text> {
     ExplainedFailure::parse(message).map(|explained| Text::told(explained.headline))
 }
 
-/// The cause and the command of such a message. The cause is evidence, which no notification quotes.
+/// The cause and the command of such a message. The cause is evidence, and so private.
 pub fn explanation(message: &str) -> Vec<Step> {
     let Some(explained) = ExplainedFailure::parse(message) else {
         return Vec::new();
@@ -75,6 +76,11 @@ pub fn explanation(message: &str) -> Vec<Step> {
 
 /// `on`: the words that name the node.
 fn told(failure: &RollFailure, on: &str) -> Text {
+    // The parts of a message no longer show which of them a program has printed.
+    Text::private(worded(failure, on), worded(&failure.public(), on))
+}
+
+fn worded(failure: &RollFailure, on: &str) -> Text {
     let (what, message) = (failure.what.as_str(), failure.message.as_str());
     if failure.waits() {
         return Text::told(message).words(on);

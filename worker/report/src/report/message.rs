@@ -2,6 +2,7 @@
 //! each in its own way, so that they cannot disagree.
 
 use super::escape::clean;
+use super::public::{Public, public_reason};
 
 /// Characters of a subject; the rest is cut.
 const LONGEST_SUBJECT: usize = 72;
@@ -41,14 +42,18 @@ pub struct Step {
     pub text: Text,
     /// What to type, complete.
     pub command: Option<String>,
-    /// Lines of others that explain it: an error, a log.
+    /// Lines of others that explain it: an error, a log. They are private.
     pub evidence: Vec<String>,
 }
 
 /// A text of ours that names things of others. Each output shows the names in a way that keeps
 /// them text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Text(Vec<Span>);
+pub struct Text {
+    spans: Vec<Span>,
+    /// What others than the owner read, if the text has private parts.
+    public: Option<Box<Self>>,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Span {
@@ -131,9 +136,23 @@ impl Text {
         text
     }
 
-    /// A sentence that was put together elsewhere, with names of others in it. Only plain words become
-    /// ours, so that a line can end between them.
+    /// A text that only the owner reads, and what all others read in its place.
+    pub fn private(whole: Self, public: impl Into<Self>) -> Self {
+        let public = public.into().public();
+        Self {
+            public: (public.spans != whole.spans).then(|| Box::new(public)),
+            spans: whole.spans,
+        }
+    }
+
+    /// A sentence that was put together elsewhere, with names of others in it, such as a stored
+    /// reason. What it quotes is private.
     pub fn told(sentence: &str) -> Self {
+        Self::private(Self::split(sentence), Self::split(&public_reason(sentence)))
+    }
+
+    /// Only plain words become ours, so that a line can end between them.
+    fn split(sentence: &str) -> Self {
         let mut text = Self::default();
         let mut rest = sentence;
         while !rest.is_empty() {
@@ -170,47 +189,49 @@ impl Text {
         if shown.len() < subject.len() {
             shown.push('…');
         }
-        text.words(" \"").join(Self::told(&shown)).words("\"")
+        text.words(" \"").join(Self::split(&shown)).words("\"")
     }
 
     /// With a full stop, unless it has an end.
     #[must_use]
-    pub fn ended(self) -> Self {
-        if self.plain().ends_with(['.', '!', '?']) {
-            return self;
+    pub fn ended(mut self) -> Self {
+        let public = self.public.take().map(|public| Box::new(public.ended()));
+        if !self.plain().ends_with(['.', '!', '?']) {
+            self = self.words(".");
         }
-        self.words(".")
+        Self { public, ..self }
     }
 
     #[must_use]
     pub fn words(mut self, words: impl Into<String>) -> Self {
-        let words = words.into();
-        match self.0.last_mut() {
-            _ if words.is_empty() => {}
-            Some(Span::Words(last)) => last.push_str(&words),
-            _ => self.0.push(Span::Words(words)),
-        }
+        self.push(Span::Words(words.into()));
         self
     }
 
     #[must_use]
     pub fn name(mut self, name: impl Into<String>) -> Self {
-        self.0.push(Span::Name(name.into()));
+        self.push(Span::Name(name.into()));
         self
     }
 
     #[must_use]
     pub fn join(mut self, other: Self) -> Self {
-        for span in other.0 {
-            self = match span {
-                Span::Words(words) => self.words(words),
-                name @ Span::Name(_) => {
-                    self.0.push(name);
-                    self
-                }
-            };
+        let is_private = self.public.is_some() || other.public.is_some();
+        let public = is_private.then(|| Box::new(self.public().join(other.public())));
+        self.public = None;
+        other.spans.into_iter().for_each(|span| self.push(span));
+        Self { public, ..self }
+    }
+
+    fn push(&mut self, span: Span) {
+        if let Some(public) = &mut self.public {
+            public.push(span.clone());
         }
-        self
+        match (self.spans.last_mut(), span) {
+            (_, Span::Words(words)) if words.is_empty() => {}
+            (Some(Span::Words(last)), Span::Words(words)) => last.push_str(&words),
+            (_, span) => self.spans.push(span),
+        }
     }
 
     /// Names separated by commas, the last by "and"; more than `most` are counted.
@@ -234,21 +255,51 @@ impl Text {
     }
 
     pub fn spans(&self) -> &[Span] {
-        &self.0
+        &self.spans
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.spans.is_empty()
     }
 
-    /// For a terminal, a log or a commit status: hidden characters are written out.
+    /// With its private parts, for a terminal or a log. Hidden characters are written out.
     pub fn plain(&self) -> String {
-        let spans = self.0.iter();
+        let spans = self.spans.iter();
         let spans = spans.map(|span| match span {
             Span::Words(words) => words.clone(),
             Span::Name(name) => clean(name),
         });
         spans.collect()
+    }
+}
+
+impl Public for Text {
+    fn public(&self) -> Self {
+        self.public.as_deref().unwrap_or(self).clone()
+    }
+}
+
+impl Public for Step {
+    fn public(&self) -> Self {
+        Self {
+            text: self.text.public(),
+            command: self.command.clone(),
+            evidence: Vec::new(),
+        }
+    }
+}
+
+impl Public for Message {
+    fn public(&self) -> Self {
+        let mut about = self.about.public();
+        about.retain(|sentence| !sentence.is_empty());
+        Self {
+            level: self.level,
+            headline: self.headline.public(),
+            about,
+            steps: self.steps.public(),
+            options: self.options.public(),
+        }
     }
 }
 

@@ -23,6 +23,7 @@ mod node_addresses;
 pub mod node_list;
 pub mod plan;
 pub mod progress;
+pub mod public;
 pub mod refusal;
 pub mod retry;
 pub mod roll;

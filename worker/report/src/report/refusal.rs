@@ -11,6 +11,7 @@ use windlass_model::reason::Advice;
 use super::drift::settled;
 use super::message::{Level, Message, Step, Text};
 use super::node_list::{MOST_NAMES, node_list};
+use super::public::has_log_in_hint;
 
 /// Further reasons are counted, not shown.
 const MOST_REASONS: usize = 40;
@@ -136,6 +137,10 @@ fn reason(finding: &Finding, retry: &str) -> Reason {
         Some(_) if finding.code == codes::QUARANTINED && !retry.is_empty() => {
             let step = Step::new("Commit a fix, or retry:");
             steps.push(step.command(retry));
+        }
+        Some(hint) if has_log_in_hint(finding) => {
+            let text = Text::private(hinted(hint).text, "Check the node's log.");
+            steps.push(Step::new(text));
         }
         Some(hint) => steps.push(hinted(hint)),
         None => {}

@@ -37,6 +37,7 @@ fn back(failure: RollFailure) -> Outcome {
         failure,
         nodes: vec![node("vps1"), node("vps2")],
         kept: vec![],
+        deferred: Vec::new(),
     }
 }
 
@@ -52,6 +53,7 @@ fn outcomes() -> Vec<(&'static str, Outcome, bool)> {
         failure: unavailable(),
         nodes: vec![node("vps2")],
         kept: vec![node("vps1")],
+        deferred: Vec::new(),
     };
     vec![
         ("unchanged", Outcome::Unchanged { skipped: vec![] }, false),
@@ -92,7 +94,14 @@ fn outcomes() -> Vec<(&'static str, Outcome, bool)> {
             },
             false,
         ),
-        ("taken_back", Outcome::TakenBack { nodes: both() }, false),
+        (
+            "taken_back",
+            Outcome::TakenBack {
+                nodes: both(),
+                deferred: Vec::new(),
+            },
+            false,
+        ),
     ]
 }
 
@@ -306,5 +315,33 @@ fn nobody_is_noticed_of_what_ends_by_itself() {
             ..merged(&reviewed, &outcome)
         };
         assert_eq!(notice(&after, &limits()), None);
+    }
+}
+
+#[test]
+fn a_forge_gets_no_log_line_and_no_path_of_a_route() {
+    let crash = "replace: shop 2 crashed on vps2; cause: no jane; see `windlass app logs shop`";
+    let requests = "vps2: 9 of 9 requests for GET /jane of shop failed";
+    let mut regression = RollFailure::new(&node("vps2"), "soak", "regression", requests);
+    regression.log = vec![format!("- requests-failing shop  # {requests}")];
+    let mut crashed = failure("activate", "activate", crash);
+    crashed.log.push("jane".to_owned());
+    let reviewed = new_site();
+    for (outcome, words) in [
+        (back(crashed), "windlass app logs shop"),
+        (back(regression), "one GET route of shop"),
+        (
+            back(failure("gates", "up", "exit status 1: jane")),
+            "exit status 1",
+        ),
+        (refused(QUARANTINED, crash), "shop 2 crashed"),
+    ] {
+        let after = PostMerge {
+            roll: ROLL,
+            ..merged(&reviewed, &outcome)
+        };
+        let (status, notice) = (status_after(&after), notice(&after, &limits()).unwrap());
+        let sent = status.description + &notice + &post_merge(after, &limits());
+        assert!(sent.contains(words) && !sent.contains("jane"), "{sent}");
     }
 }

@@ -9,7 +9,8 @@ use windlass_model::ids::{NodeName, short_commit};
 use windlass_model::model::names::Label;
 use windlass_model::shell::shell_quote;
 
-use super::{failed_of, named};
+use super::failed_of;
+use super::route::requests_for;
 use crate::report::alert::{Alert, AlertKey, AlertKind};
 use crate::report::message::{Level, Message, Step, Text};
 use crate::report::times::when;
@@ -49,11 +50,9 @@ impl TrafficAlert {
 
     pub fn alert(&self, now: &Zoned) -> Alert {
         let (site, TrafficIncident { rise, blamed, .. }) = (&self.site, &self.incident);
-        let mut headline = Text::from(format!("{} requests for ", failed_of(rise.after)));
-        if let Some((route, more)) = named(&rise.scope, &rise.worst) {
-            headline = headline.name(route).words(format!("{more} of "));
-        }
-        headline = headline.words(format!("{site} have failed"));
+        let mut headline = Text::from(format!("{} ", failed_of(rise.after)))
+            .join(requests_for(&rise.scope, &rise.worst, site.as_str()))
+            .words(" have failed");
         let cause = blamed.as_ref().filter(|blamed| blamed.began_with_it);
         if let Some(blamed) = cause {
             headline = headline.words(" since the release ").join(commit(blamed));

@@ -1,6 +1,7 @@
 //! Words for what visitors get: a soak that their requests fail, an alert, and a period's summary.
 
 mod incident;
+mod route;
 mod soak;
 mod summary;
 
@@ -8,7 +9,7 @@ pub use incident::{TrafficAlert, Undo, uncounted};
 pub use soak::{awaited, soak_failure};
 pub use summary::{RouteSummary, SiteSummary, TrafficFigures, TrafficSummary};
 
-use windlass_engine::traffic::{RequestRoute, RouteScope, Tally};
+use windlass_engine::traffic::Tally;
 
 /// "1,234".
 pub fn grouped(number: u64) -> String {
@@ -26,12 +27,4 @@ pub fn grouped(number: u64) -> String {
 /// "3 of 240".
 fn failed_of(tally: Tally) -> String {
     format!("{} of {}", grouped(tally.failed), grouped(tally.total()))
-}
-
-/// The route that stands for the scope, and the words that follow it.
-fn named<'a>(scope: &'a RouteScope, worst: &'a RequestRoute) -> Option<(&'a str, &'static str)> {
-    match scope.route() {
-        Some(route) => Some((route.as_str(), "")),
-        None => (!worst.is_other()).then(|| (worst.as_str(), " and other routes")),
-    }
 }

@@ -7,14 +7,13 @@ use windlass_engine::traffic::{FailingRoute, Suspicion};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::ExplainedFailure;
 
-use super::{failed_of, named};
+use super::failed_of;
+use super::route::requests_for;
 
 /// "23 of 23 requests for POST /orders/* of shop failed".
 fn failures(found: &FailingRoute) -> String {
-    let routes =
-        named(&found.scope, &found.worst).map(|(route, more)| format!("{route}{more} of "));
-    let (after, routes) = (failed_of(found.after), routes.unwrap_or_default());
-    format!("{after} requests for {routes}{} failed", found.site)
+    let requests = requests_for(&found.scope, &found.worst, found.site.as_str());
+    format!("{} {} failed", failed_of(found.after), requests.plain())
 }
 
 /// Why a soak takes longer.
