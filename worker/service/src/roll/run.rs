@@ -53,6 +53,7 @@ enum Started {
 }
 
 /// Why a turn ended.
+#[expect(clippy::large_enum_variant, reason = "one value for each turn")]
 pub(super) enum StopReason {
     Finished(Outcome),
     Rest,
