@@ -445,3 +445,61 @@ fixes:
     after: "0.6.0"
     kind: other
     problem: a release that passes its health check and fails its visitors counts as healthy
+  - id: repeated-requests
+    components: [haproxy]
+    after: "0.7.0"
+    kind: data
+    problem: if the application drops a connection, a POST can run several times, and a GET can crash every instance
+  - id: unverified-targets
+    components: [haproxy]
+    after: "0.7.0"
+    kind: security
+    problem: "`scheme: https` accepts any certificate from a public target"
+    action: A public target's certificate is verified now. Put a self-signed one into the site's `vars.haproxy.ca`.
+  - id: uncounted-requests
+    components: [haproxy]
+    after: "0.7.0"
+    kind: other
+    problem: restarting rsyslog ends the counting of requests, so that a failing release is not stopped
+  - id: ended-containers
+    components: [stacks, upgrades]
+    after: "0.7.0"
+    kind: data
+    problem: an upgrade, a removal or a crash deletes databases and uploads outside volumes, without an alert
+    action: Data outside volumes raises an alert now, and postpones reboots. See `windlass help unsaved-data`.
+  - id: secrets-in-logs
+    components: [stacks]
+    after: "0.7.0"
+    kind: security
+    problem: logs show secrets in very long lines, and those that were replaced or whose stack was removed
+  - id: cut-output
+    components: [stacks]
+    after: "0.7.0"
+    kind: data
+    problem: on a slow link, a dump or a command's output can lose its end without an error
+  - id: writes-through-restores
+    components: [backups, stacks]
+    after: "0.7.0"
+    kind: data
+    problem: one-off runs write through a restore or a move, a restore runs no migration, and a rebuild starts empty applications
+    action: A restore runs the stack's jobs now. To undo a migration, run `windlass app rollback` first.
+  - id: other-databases
+    components: [backups]
+    after: "0.7.0"
+    kind: data
+    problem: MongoDB and similar databases in volumes are copied in use, and still pass the drill
+  - id: sort-order
+    components: [databases, postgresql, postgresql-databases]
+    after: "0.7.0"
+    kind: other
+    problem: new PostgreSQL databases sort "Zebra" before "apple", and a load changes the sort order silently
+  - id: unreplicated-tables
+    components: [galera]
+    after: "0.7.0"
+    kind: other
+    problem: a new cluster accepts tables whose rows stay on one member
+  - id: replaced-tunnel-key
+    components: [openvpn]
+    after: "0.7.0"
+    kind: security
+    problem: a replaced key stays valid after the roll if its tunnel is down
