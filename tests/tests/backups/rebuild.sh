@@ -123,7 +123,7 @@ restore_a_stack() {
     open_shop
     order vps2 a
     [ "${WINDLASS_CASES-}" = other_names ] || restore_in_place
-    restore_under_other_names
+    [ "${WINDLASS_CASES-}" = in_place ] || restore_under_other_names
 }
 
 restore_in_place() {
