@@ -50,6 +50,9 @@ def resume(*stacks: str) -> None:
     # Nothing tells how far the unfinished restore has come.
     moments = {stack: migrations.FOREIGN for stack in stacks if stack in swarm.paused_stacks()}
     uninterrupted(lambda: swarm.start(moments))
+    # A stack of only jobs has no paused service.
+    for stack in stacks:
+        swarm.start_held(stack, migrations.FOREIGN)
     swarm.require_migrated(stacks)
 
 
