@@ -166,7 +166,20 @@ fn crash_loop(owner: &mut Owner) -> Result<()> {
     let status = owner.status_with("First seen")?.ended(1);
     let headline = "shop is unhealthy on vps1: thumbnails ran out of memory 3 times.\n";
     ensure!(status.out.starts_with(headline) && status.out.lines().count() <= 24);
-    ensure!(owner.look("/", "crash-loop")?.contains("<b>resizing"));
+    ensure!(
+        owner
+            .worker
+            .status(&["--full"])?
+            .out
+            .contains("<b>resizing")
+    );
+    for path in ["/", "/api/v1/summary"] {
+        let body = owner.worker.get(path)?;
+        ensure!(
+            body.contains("ran out of memory") && !body.contains("resizing"),
+            "{body}"
+        );
+    }
     Ok(())
 }
 
@@ -190,6 +203,7 @@ fn log(owner: &mut Owner) -> Result<()> {
     owner.browser.press("Reload")?;
     owner.browser.until("main", "newest")?;
     owner.browser.press("Back")?;
+    ensure!(owner.look("/", "crash-loop")?.contains("<b>resizing"));
     owner.browser.press("Log of wiki")?;
     owner.browser.until("main", "It cannot be read")
 }

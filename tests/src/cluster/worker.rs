@@ -25,6 +25,8 @@ pub struct Worker {
     url: String,
     program: PathBuf,
     hook_secret: PathBuf,
+    /// Without it, the API's reports quote no logs.
+    api_token: PathBuf,
     /// Set where people want to inspect it afterwards.
     outlives_us: bool,
 }
@@ -62,6 +64,16 @@ fn text(outcome: &Outcome, roll: &Value) -> String {
     Layout::default().message(&message(outcome, &of))
 }
 
+/// Creates it with a random value, unless it exists.
+fn secret_file(cluster: &Cluster, name: &str) -> anyhow::Result<PathBuf> {
+    let file = cluster.dir().join(name);
+    if !file.exists() {
+        let value = run(Command::new("openssl").args(["rand", "-hex", "32"]))?;
+        private(&file, value.trim().as_bytes())?;
+    }
+    Ok(file)
+}
+
 impl Worker {
     /// `queue` is the configuration's part about it, and further keys: nothing, or lines. Worker number `n` has its
     /// own state.
@@ -73,15 +85,12 @@ impl Worker {
     ) -> anyhow::Result<Self> {
         let own = if n == 0 { String::new() } else { n.to_string() };
         let listen = SocketAddr::from(([127, 0, 0, 1], port::free()?));
-        let hook_secret = cluster.dir().join("hook-secret");
-        if !hook_secret.exists() {
-            private(
-                &hook_secret,
-                run(Command::new("openssl").args(["rand", "-hex", "32"]))?
-                    .trim()
-                    .as_bytes(),
-            )?;
-        }
+        let hook_secret = secret_file(cluster, "hook-secret")?;
+        let (api, api_token) = match queue.contains("api:") {
+            true => ("", "token"),
+            false => ("api: { token_file: api-token }\n", "api-token"),
+        };
+        let api_token = secret_file(cluster, api_token)?;
         let config = cluster.dir().join(format!("worker{own}.yaml"));
         let log = cluster.dir().join(format!("worker{own}.log"));
         let acme = cluster
@@ -100,7 +109,7 @@ impl Worker {
             "sweep: 60s\n"
         };
         let text = format!(
-            "state: state{own}\nlisten: {listen}\n{queue}{acme}{opened}hook: {{ secret_files: [hook-secret] }}\n\
+            "state: state{own}\nlisten: {listen}\n{queue}{api}{acme}{opened}hook: {{ secret_files: [hook-secret] }}\n\
              ssh: {{ identity_file: {key} }}\ncertificates: {certificates}\nsecrets: {secrets}\nca_file: {ca}\n\
              {sweep}clusters:\n  - name: demo\n    poll: 1s\n    {watched}\n",
             key = cluster.ssh_key().display(),
@@ -117,6 +126,7 @@ impl Worker {
             url: format!("http://{listen}"),
             program: program.to_owned(),
             hook_secret,
+            api_token,
             outlives_us: false,
         };
         worker.wait_ready()?;
@@ -193,15 +203,22 @@ impl Worker {
         &self.hook_secret
     }
 
-    /// A GET on the worker's HTTP server; the body.
+    /// A GET on the worker's HTTP server, without a sign-in or a token; the body.
     pub fn get(&self, path: &str) -> anyhow::Result<String> {
+        self.get_with(path, &[])
+    }
+
+    fn get_with(&self, path: &str, options: &[&str]) -> anyhow::Result<String> {
         run(Command::new("curl")
             .args(["--silent", "--show-error", "--fail", "--max-time", "5"])
+            .args(options)
             .arg(format!("{}{path}", self.url)))
     }
 
     fn json(&self, path: &str) -> anyhow::Result<Value> {
-        serde_json::from_str(&self.get(path)?).with_context(|| format!("the answer to {path}"))
+        let token = std::fs::read_to_string(&self.api_token)?;
+        let body = self.get_with(path, &["--oauth2-bearer", token.trim()])?;
+        serde_json::from_str(&body).with_context(|| format!("the answer to {path}"))
     }
 
     /// The outcome of a commit, once the worker has reported it.

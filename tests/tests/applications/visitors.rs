@@ -58,6 +58,14 @@ fn a_typo_is_stopped_at_the_first_node(platform: &Platform, good: &str) -> Resul
         "windlass accept",
     ];
     is_rolled_back(&report, &words)?;
+    let roll = format!("/clusters/demo/rolls/{}", report.value["id"]);
+    for path in ["/", &roll, "/clusters/demo/history", "/api/v1/clusters"] {
+        let body = platform.worker.get(path)?;
+        ensure!(
+            !body.contains("KeyError") && !body.contains("/orders"),
+            "{path}: {body}"
+        );
+    }
     platform.serves(good)?;
     let logs = platform
         .cluster
@@ -172,7 +180,7 @@ fn traffic_is_shown(platform: &Platform) -> Result<()> {
         ensure!(page.contains(words), "{words}: {page}");
     }
     ensure!(
-        !metrics.contains("/orders") && !page.contains("/orders"),
+        !(metrics + &page + &worker.get("/")?).contains("/orders"),
         "routes need a sign-in"
     );
     Ok(())

@@ -15,6 +15,9 @@ use windlass_tests::lab::{Lab, Node, NodeSpec, wait_until};
 
 use super::archive::{Archive, run};
 
+/// Only a request with it gets the whole reports.
+const API_TOKEN: &str = "a-token-that-nobody-guesses";
+
 /// Where the archive is unpacked.
 const FOLDER: &str = "archive";
 /// The commit that the machines hold at rest.
@@ -115,8 +118,9 @@ impl StoredClusterFixture {
     }
 
     pub(super) fn configure_with(&self, cluster: &str, more: &str) -> Result<()> {
+        fs::write(self.path("api.token"), API_TOKEN)?;
         let text = format!(
-            "{more}state: state\nlisten: 0.0.0.0:8320\nssh: {{ identity_file: ssh.key }}\nage_identities: [age.key]\n\
+            "{more}api: {{ token_file: api.token }}\nstate: state\nlisten: 0.0.0.0:8320\nssh: {{ identity_file: ssh.key }}\nage_identities: [age.key]\n\
              ca_file: ca.pem\nacme: {{ listen: \"127.0.0.1:8402\", resolvers: [\"{}.1:5300\"] }}\n\
              clusters:\n  - name: {cluster}\n    poll: 5s\n    repository: {{ url: {} }}\n",
             self.network,
@@ -260,6 +264,7 @@ fn get(lab: &Lab, path: &str) -> Result<Value> {
     let url = format!("http://127.0.0.1:8320{path}");
     let answer = run(lab
         .run_in_net("curl")
+        .args(["--oauth2-bearer", API_TOKEN])
         .args(["--silent", "--fail", "--max-time", "5", &url]))?;
     Ok(serde_json::from_str(&answer).unwrap_or(Value::String(answer)))
 }

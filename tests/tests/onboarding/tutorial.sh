@@ -291,7 +291,7 @@ undoes_a_typo() {
     eventually grep -q 'Resolved' "$alerts"
     cat "$alerts"
     [ "$(titles | wc -l)" = 1 ]
-    titles | grep 'requests for POST /orders/\* of shop have failed since the release'
+    titles | grep 'requests for one POST route of shop have failed since the release'
     git revert --no-edit HEAD
     git push
     is_healthy

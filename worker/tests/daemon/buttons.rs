@@ -8,10 +8,10 @@ use windlass_adapters::store::Store;
 
 use super::fixture::{DaemonFixture, wait};
 
-const TOKEN: &str = "a-token-that-nobody-guesses";
+pub(super) const TOKEN: &str = "a-token-that-nobody-guesses";
 const CONFIRM: &str = "/clusters/example/confirm";
 
-fn world() -> DaemonFixture {
+pub(super) fn world() -> DaemonFixture {
     let world = DaemonFixture::new();
     fs::write(world.path("token"), TOKEN).unwrap();
     let config = fs::read_to_string(world.path("worker.yaml")).unwrap()
@@ -21,7 +21,7 @@ fn world() -> DaemonFixture {
 }
 
 /// The status, and the body or where it leads.
-fn curl(world: &DaemonFixture, path: &str, arguments: &[&str]) -> (u16, String) {
+pub(super) fn curl(world: &DaemonFixture, path: &str, arguments: &[&str]) -> (u16, String) {
     let output = Command::new("curl")
         .args(["-s", "--max-time", "60", "-b", "jar", "-c", "jar"])
         .args(["-w", "%{redirect_url}\n%{http_code}"])
@@ -39,7 +39,7 @@ fn post(world: &DaemonFixture, path: &str, form: &str) -> (u16, String) {
     curl(world, path, &["-H", &origin, "-d", form])
 }
 
-fn sign_in(world: &DaemonFixture) {
+pub(super) fn sign_in(world: &DaemonFixture) {
     assert_eq!(post(world, "/sign-in", &format!("token={TOKEN}")).0, 303);
 }
 

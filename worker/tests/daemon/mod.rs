@@ -19,6 +19,8 @@ mod monitoring;
 #[cfg(test)]
 mod notify;
 #[cfg(test)]
+mod privacy;
+#[cfg(test)]
 mod process;
 #[cfg(test)]
 mod proxy;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::{ClusterName, Digest};
+use windlass_report::report::public::Public;
 
 use super::{Store, StoreError, counters};
 
@@ -42,6 +43,15 @@ pub struct Report {
     pub ended: Timestamp,
     #[serde(flatten)]
     pub outcome: Outcome,
+}
+
+impl Public for Report {
+    fn public(&self) -> Self {
+        Self {
+            outcome: self.outcome.public(),
+            ..self.clone()
+        }
+    }
 }
 
 impl Store {

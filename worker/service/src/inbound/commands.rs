@@ -10,6 +10,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
 use axum::http::{HeaderMap, Request, StatusCode};
+use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
@@ -26,6 +27,7 @@ use super::body::Reader;
 use super::rate_limit::Rate;
 use super::signature::{Denied, SenderProof, WebhookSecrets};
 use crate::web::api::problem;
+use crate::web::reader::HttpReader;
 
 /// A list of ids is all that a body holds.
 const MAX_BODY_BYTES: usize = 64 * 1024;
@@ -84,6 +86,27 @@ pub struct EventSelection {
     all: bool,
 }
 
+/// Stands before the routes that only read. They need no token, so a wrong one is no error.
+pub(super) async fn identify_reader(
+    State(commands): State<Arc<CommandApi>>,
+    request: Request<Body>,
+    next: Next,
+) -> Response {
+    let (mut parts, body) = request.into_parts();
+    let reader = match &commands.token {
+        Some(token) if check_token(token, &parts.headers).await.is_ok() => HttpReader::Owner,
+        _ => HttpReader::Anybody,
+    };
+    parts.extensions.insert(reader);
+    next.run(Request::from_parts(parts, body)).await
+}
+
+async fn check_token(token: &WebhookSecrets, headers: &HeaderMap) -> Result<(), Denied> {
+    let given = headers.get(AUTHORIZATION).map(|value| value.as_bytes());
+    let given = given.and_then(bearer).ok_or(Denied::Missing)?;
+    token.accept(&SenderProof::Token(given.to_vec()), b"").await
+}
+
 impl CommandApi {
     pub fn new(
         queue: QueueBackend,
@@ -108,12 +131,7 @@ impl CommandApi {
             let words = "the API accepts no commands: name a file with a token as `api: { token_file: … }` in worker.yaml";
             return Err(problem(StatusCode::FORBIDDEN, words));
         };
-        let given = headers.get(AUTHORIZATION).map(|value| value.as_bytes());
-        let accepted = match given.and_then(bearer) {
-            Some(given) => token.accept(&SenderProof::Token(given.to_vec()), b"").await,
-            None => Err(Denied::Missing),
-        };
-        match accepted {
+        match check_token(token, headers).await {
             Ok(()) if self.rate.admit() => Ok(()),
             Ok(()) => {
                 let words = format!("more than {MAX_PER_MINUTE} requests a minute");

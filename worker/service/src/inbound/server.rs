@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::routing::{get, post};
+use axum::{Router, middleware};
 use windlass_adapters::ports::forge::ForgeKind;
 
 use super::acme_challenge;
@@ -52,6 +52,10 @@ pub fn router_behind(
         .route("/api/v1/rolls/{id}", get(api::roll))
         .route("/api/v1/events", get(api::events))
         .route("/api/v1/events/{id}", get(api::event))
+        .route_layer(middleware::from_fn_with_state(
+            Arc::clone(&commands),
+            commands::identify_reader,
+        ))
         .with_state(api)
         .merge(commands::router(commands))
         .merge(page)

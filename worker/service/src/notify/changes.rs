@@ -15,6 +15,7 @@ use windlass_report::preview::repeats;
 use windlass_report::report::alert::{Alert, AlertKey, AlertKind, Alerts};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Message;
+use windlass_report::report::public::Public as _;
 
 use super::notification::{Notification, NotificationChange};
 use super::wording::{self, ReminderReason, report_message};
@@ -190,8 +191,9 @@ impl AnnouncedState {
             return Some(new);
         }
         // What has come up meanwhile is no reminder of that.
-        let is_other =
-            |own: &AnnouncedAlert| own.unheard && own.headline != alert.message.headline.plain();
+        let is_other = |own: &AnnouncedAlert| {
+            own.unheard && own.headline != alert.message.headline.public().plain()
+        };
         match known {
             Some(known) if is_other(&known) && !alert.silenced => Some(AnnouncedAlert {
                 parts: known.parts,
@@ -292,7 +294,7 @@ impl AnnouncedAlert {
             return None;
         }
         (self.parts, self.differs) = (parts, None);
-        let message = alert.message.clone();
+        let message = alert.message.public();
         self.headline = message.headline.plain();
         self.path = paths::of_alert(poll.cluster, alert);
         self.urgent |= alert.urgent;

@@ -1,5 +1,5 @@
-//! One notification as plain text. It leaves out the evidence of a message: lines of logs may hold
-//! secrets, and a target is another party's server.
+//! One notification as plain text. It has only the public parts of a message, because a target is
+//! another party's server.
 
 use std::fmt::Write as _;
 
@@ -7,9 +7,8 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use windlass_report::report::escape::{clean, clean_lines};
-use windlass_report::report::message::{Level, Message};
-
-use super::printed::without_output;
+use windlass_report::report::message::{Level, Message, Text};
+use windlass_report::report::public::Public as _;
 
 /// In bytes. With title and link, a text stays below the 4096 of ntfy and Telegram.
 const LONGEST_TITLE: usize = 200;
@@ -60,15 +59,16 @@ impl Notification {
         message: &Message,
         time: Timestamp,
     ) -> Self {
-        let headline = clean(&without_output(&message.headline));
+        let message = message.public();
+        let headline = clean(&message.headline.plain());
         let title = match cluster {
             "" => headline.clone(),
             cluster => format!("[{cluster}] {headline}"),
         };
         let mut lines = Vec::from_iter((title.len() > LONGEST_TITLE).then_some(headline));
-        lines.extend(message.about.iter().map(without_output));
+        lines.extend(message.about.iter().map(Text::plain));
         for step in message.steps.iter().chain(&message.options) {
-            lines.push(without_output(&step.text));
+            lines.push(step.text.plain());
             lines.extend(step.command.iter().map(|own| format!("  {}", clean(own))));
         }
         Self {

@@ -1,11 +1,9 @@
-//! Takes what programs printed out of what is announced. It may hold secrets that no rule can tell from
-//! other words, and a target is another party's server.
+//! Takes what checks printed out of a refusal that is announced. It may hold secrets that no rule can
+//! tell from other words, and a target is another party's server.
 
 use windlass_engine::outcome::Outcome;
-use windlass_model::codes::{self, Code, checks, nodes, plan};
+use windlass_model::codes::{self, Code, checks, plan};
 use windlass_model::finding::{Finding, Severity};
-use windlass_model::reason::{CommandEnd, ExplainedFailure};
-use windlass_report::report::message::Text;
 
 /// Their messages quote a check, or what a component asks a new machine.
 const QUOTING: [Code; 7] = [
@@ -27,9 +25,7 @@ pub(super) fn unquote(outcome: &mut Outcome) {
     }
 }
 
-fn unquoted(mut finding: Finding) -> Finding {
-    // Its hint is the last line of the node's log.
-    finding.hint.take_if(|_| finding.code == nodes::STEP_FAILED);
+fn unquoted(finding: Finding) -> Finding {
     let entry = codes::all().find(|own| own.code == finding.code);
     let Some(entry) = entry.filter(|own| QUOTING.contains(&own.code)) else {
         return finding;
@@ -40,15 +36,4 @@ fn unquoted(mut finding: Finding) -> Finding {
         node: finding.node,
         ..Finding::error(entry.code, entry.title.to_owned() + &of.unwrap_or_default())
     }
-}
-
-/// The sentence up to where it says how a command ended, or quotes a cause.
-pub(super) fn without_output(sentence: &Text) -> String {
-    let text = sentence.plain();
-    let ends = [
-        CommandEnd::before_output(&text),
-        ExplainedFailure::before_cause(&text),
-    ];
-    let kept = ends.into_iter().flatten().min_by_key(|kept| kept.len());
-    kept.map_or_else(|| text.clone(), |kept| format!("{kept}."))
 }

@@ -111,8 +111,9 @@ pub(super) fn release_of(known: &KnownCluster, commit: &str) -> Text {
     text.join(Text::list(names, MOST_NAMES)).words(")")
 }
 
-/// The current step, as a sentence.
+/// The current step, as a sentence. It is private, because it can be any line that an action prints.
 pub(super) fn activity(known: &KnownCluster) -> Option<Text> {
     let words = known.details.progress.activity.as_ref()?;
-    Some(Text::from("Now: ").join(Text::told(words)).ended())
+    let sentence = Text::from("Now: ").join(Text::told(words)).ended();
+    Some(Text::private(sentence, ""))
 }

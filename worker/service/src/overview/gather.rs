@@ -1,10 +1,12 @@
 //! Finds a cluster's alerts, and which of them only follow from another.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use windlass_model::ids::ClusterName;
 use windlass_report::health::reachable_again;
 use windlass_report::report::alert::{Alert, AlertKey, AlertKind, Alerts};
+use windlass_report::report::public::Public;
 
 use super::known::KnownCluster;
 use super::{of_nodes, of_reports, of_services, of_traffic};
@@ -50,6 +52,17 @@ impl ClusterOverview {
             recoveries: recoveries(&known),
         };
         Self { known, alerts }
+    }
+}
+
+/// Only the plain strings change. Each `Message` keeps its marks, by which its output decides.
+impl Public for ClusterOverview {
+    fn public(&self) -> Self {
+        let mut overview = self.clone();
+        let known = &mut overview.known;
+        known.rolling = known.rolling.as_ref().map(|it| Arc::new(it.public()));
+        known.details.applications = Arc::new(known.details.applications.public());
+        overview
     }
 }
 

@@ -11,6 +11,7 @@ use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::Model;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::{Blocked, Preview, waits};
+use windlass_report::report::public::Public as _;
 
 use super::baseline::{Baseline, first};
 use super::read_only_fleet::ReadOnlyFleet;
@@ -75,11 +76,12 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             let why = first(&others);
             let since = self.since().await;
             let finding = only_error(&others).cloned().map(Box::new);
-            preview.blocked = Some(Blocked {
+            let blocked = Blocked {
                 why,
                 since,
                 finding,
-            });
+            };
+            preview.blocked = Some(blocked.public());
         }
         Ok(added)
     }

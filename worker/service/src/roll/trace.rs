@@ -6,6 +6,7 @@ use windlass_engine::roll::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
 use windlass_model::ids::NodeName;
 use windlass_report::report::message::Text;
 use windlass_report::report::progress;
+use windlass_report::report::public::{Public, public_reason};
 
 /// Further actions of a turn are counted.
 const MOST_ACTIONS: usize = 4;
@@ -128,6 +129,22 @@ impl RollTrace {
         use TraceStand::{Back, GoesBack, Stuck};
         let mut stands = self.nodes.iter().map(|own| own.stand);
         stands.any(|stand| matches!(stand, GoesBack | Back | Stuck))
+    }
+}
+
+impl Public for RollTrace {
+    fn public(&self) -> Self {
+        let mut trace = self.clone();
+        for node in &mut trace.nodes {
+            let steps = node.steps.iter_mut().map(|step| &mut step.words);
+            for words in steps.chain([&mut node.doing]) {
+                *words = public_reason(words);
+            }
+        }
+        if let Some((_, words)) = &mut trace.awaited {
+            *words = public_reason(words);
+        }
+        trace
     }
 }
 

@@ -1,20 +1,22 @@
 //! `GET /api/v1/…`: the values that log and commands show, as JSON. Nothing here changes anything;
-//! what does is in `inbound/commands`.
+//! what does is in `inbound/commands`. Without the token, a request gets only their public parts.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use windlass_adapters::queue::EventQueue as _;
+use windlass_adapters::queue::{Content, EventKind, EventQueue as _, QueueEntry};
 use windlass_adapters::store::clusters::{ClusterRecord, Quarantined};
 use windlass_adapters::store::reports::Report;
 use windlass_model::ids::ClusterName;
+use windlass_report::report::public::{Public, public_reason};
 
+use super::reader::HttpReader;
 use crate::roll::live_status::LiveRoll;
 pub use crate::worker_state::Api;
 
@@ -22,7 +24,7 @@ const DEFAULT_LIMIT: u32 = 50;
 const MAX_LIMIT: u32 = 500;
 
 /// One cluster as the API tells it.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ClusterView {
     pub name: ClusterName,
     #[serde(flatten)]
@@ -32,6 +34,39 @@ pub struct ClusterView {
     pub live: Option<LiveRoll>,
     /// How the latest roll ended.
     pub latest: Option<Report>,
+}
+
+impl Public for ClusterView {
+    fn public(&self) -> Self {
+        let mut view = self.clone();
+        view.latest = self.latest.public();
+        for quarantined in &mut view.quarantine {
+            quarantined.reason = public_reason(&quarantined.reason);
+        }
+        for node in view.live.iter_mut().flat_map(|roll| &mut roll.nodes) {
+            node.state = public_reason(&node.state);
+        }
+        view
+    }
+}
+
+/// An event of the queue as the API shows it.
+#[derive(Clone, Serialize)]
+#[serde(transparent)]
+struct EventView(QueueEntry);
+
+impl Public for EventView {
+    fn public(&self) -> Self {
+        let mut entry = self.0.clone();
+        entry.why = public_reason(&entry.why);
+        // A turn carries its roll's journal, with the log of a failure. Any body can be a turn's.
+        match &mut entry.event {
+            Content::Event(event) if event.kind == EventKind::Turn => event.data = None,
+            Content::Event(_) => {}
+            Content::Unreadable(unreadable) => unreadable.body.clear(),
+        }
+        Self(entry)
+    }
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -52,6 +87,7 @@ impl Listing {
 }
 
 type Shared = State<Arc<Api>>;
+type Asking = Extension<HttpReader>;
 
 pub async fn healthz() -> &'static str {
     "ok\n"
@@ -67,7 +103,7 @@ pub async fn readyz(State(api): Shared) -> (StatusCode, &'static str) {
     }
 }
 
-pub async fn clusters(State(api): Shared) -> Response {
+pub async fn clusters(State(api): Shared, Extension(reader): Asking) -> Response {
     let mut views = Vec::new();
     for name in &api.clusters {
         match view(&api, name).await {
@@ -75,31 +111,50 @@ pub async fn clusters(State(api): Shared) -> Response {
             Err(error) => return failed(&error),
         }
     }
-    Json(views).into_response()
+    Json(reader.sees(views)).into_response()
 }
 
-pub async fn cluster(State(api): Shared, Path(name): Path<String>) -> Response {
+pub async fn cluster(
+    State(api): Shared,
+    Extension(reader): Asking,
+    Path(name): Path<String>,
+) -> Response {
     match api.clusters.get(name.as_str()) {
-        Some(name) => json_response(view(&api, name).await.map(Some)),
+        Some(name) => json_response(reader, view(&api, name).await.map(Some)),
         None => missing("no cluster of this name is watched"),
     }
 }
 
-pub async fn rolls(State(api): Shared, Query(listing): Query<Listing>) -> Response {
+pub async fn rolls(
+    State(api): Shared,
+    Extension(reader): Asking,
+    Query(listing): Query<Listing>,
+) -> Response {
     let reports = api.store.reports(listing.cluster.as_ref(), listing.limit());
-    json_response(reports.await.map(Some))
+    json_response(reader, reports.await.map(Some))
 }
 
-pub async fn roll(State(api): Shared, Path(id): Path<i64>) -> Response {
-    json_response(api.store.report(id).await)
+pub async fn roll(State(api): Shared, Extension(reader): Asking, Path(id): Path<i64>) -> Response {
+    json_response(reader, api.store.report(id).await)
 }
 
-pub async fn events(State(api): Shared, Query(listing): Query<Listing>) -> Response {
-    json_response(api.queue.list(listing.limit()).await.map(Some))
+pub async fn events(
+    State(api): Shared,
+    Extension(reader): Asking,
+    Query(listing): Query<Listing>,
+) -> Response {
+    let entries = api.queue.list(listing.limit()).await;
+    let views = entries.map(|all| Vec::from_iter(all.into_iter().map(EventView)));
+    json_response(reader, views.map(Some))
 }
 
-pub async fn event(State(api): Shared, Path(id): Path<String>) -> Response {
-    json_response(api.queue.show(&id).await)
+pub async fn event(
+    State(api): Shared,
+    Extension(reader): Asking,
+    Path(id): Path<String>,
+) -> Response {
+    let entry = api.queue.show(&id).await;
+    json_response(reader, entry.map(|found| found.map(EventView)))
 }
 
 async fn view(
@@ -116,9 +171,12 @@ async fn view(
     })
 }
 
-fn json_response<T: Serialize, E: std::fmt::Display>(found: Result<Option<T>, E>) -> Response {
+fn json_response<T: Public + Serialize, E: std::fmt::Display>(
+    reader: HttpReader,
+    found: Result<Option<T>, E>,
+) -> Response {
     match found {
-        Ok(Some(value)) => Json(value).into_response(),
+        Ok(Some(value)) => Json(reader.sees(value)).into_response(),
         Ok(None) => missing("there is nothing with this id"),
         Err(error) => failed(&error),
     }

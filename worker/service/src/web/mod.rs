@@ -6,4 +6,5 @@ pub mod certificates;
 pub mod metrics;
 pub mod page;
 pub mod previews;
+pub mod reader;
 pub mod summary;

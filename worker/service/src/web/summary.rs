@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_model::collect::CollectMap as _;
@@ -14,6 +14,7 @@ use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::Text;
 
 use super::api::{Api, failed, missing};
+use super::reader::HttpReader;
 use crate::overview::ClusterOverview;
 use crate::overview::headline::{StateMark, headline};
 use crate::overview::of_services::days_left;
@@ -86,7 +87,11 @@ pub struct SummaryQuery {
     cluster: Option<String>,
 }
 
-pub async fn summary(State(api): State<Arc<Api>>, Query(query): Query<SummaryQuery>) -> Response {
+pub async fn summary(
+    State(api): State<Arc<Api>>,
+    Extension(reader): Extension<HttpReader>,
+    Query(query): Query<SummaryQuery>,
+) -> Response {
     let mut all = Vec::new();
     for cluster in &api.clusters {
         if query
@@ -95,7 +100,7 @@ pub async fn summary(State(api): State<Arc<Api>>, Query(query): Query<SummaryQue
             .is_none_or(|own| own == cluster.as_str())
         {
             match ClusterOverview::read(&api, cluster).await {
-                Ok(overview) => all.push(overview),
+                Ok(overview) => all.push(reader.sees(overview)),
                 Err(error) => return failed(&error),
             }
         }

@@ -1,4 +1,6 @@
 use jiff::SignedDuration;
+use jiff::tz::TimeZone;
+use serde_json::json;
 use windlass_engine::outcome::Outcome;
 use windlass_model::codes::{checks, nodes, plan};
 use windlass_model::finding::Finding;
@@ -7,6 +9,7 @@ use windlass_report::report::alert::AlertKind::{
     Stuck,
 };
 use windlass_report::report::message::{Level, Message, Step, Text};
+use windlass_report::report::traffic::TrafficAlert;
 
 use super::fixture::Watched;
 use crate::notify::claims::NotificationClaims;
@@ -292,7 +295,7 @@ fn a_refusal_for_a_node_is_no_news_once_another_report_has_followed() {
 #[test]
 fn a_state_that_was_stored_without_parts_announces_nothing_again() {
     let mut cluster = Watched::new();
-    let stored = serde_json::json!({
+    let stored = json!({
         "since": cluster.now, "report": 0, "failed": null, "awaited": null,
         "open": { "site-down/sites": {
             "kind": "site-down", "subject": "sites", "headline": "shop is down.", "path": "/",
@@ -408,7 +411,7 @@ fn a_finer_kind_is_stored_announced_and_resolved_under_its_released_name() {
         let mut cluster = Watched::new();
         cluster.open(kind, subject).parts.insert("vps1".to_owned());
         assert_eq!(cluster.poll()[0].notification.kind, name);
-        let stored = serde_json::json!(cluster.state);
+        let stored = json!(cluster.state);
         assert_eq!(stored["open"][format!("{name}/{subject}")]["kind"], name);
         cluster.alerts.open.clear();
         cluster.open(NodeAway, "vps1").silenced = true;
@@ -417,5 +420,40 @@ fn a_finer_kind_is_stored_announced_and_resolved_under_its_released_name() {
         cluster.alerts.recoveries = [(kind.about(subject), "It works.".to_owned())].into();
         let resolved = &cluster.poll()[0].notification;
         assert_eq!(resolved.title, "[demo] Resolved: It works.");
+    }
+}
+
+#[test]
+fn a_routes_path_is_in_no_notification_of_an_incident_or_a_rollback() {
+    let (route, tally) = ("POST /users/jane", json!({ "succeeded": 0, "failed": 9 }));
+    let rise = json!({
+        "scope": { "route": route }, "worst": route, "since": 0, "first_end": 0, "last_failure": 0,
+        "before": tally, "after": tally, "is_regression": true,
+    });
+    let incident = json!({ "rise": rise, "opened_with": tally });
+    let found = json!({ "site": "shop", "file": "sites/shop.yaml", "incident": incident });
+    let found: TrafficAlert = serde_json::from_value(found).unwrap();
+    let mut cluster = Watched::new();
+    let alert = found.alert(&cluster.now.to_zoned(TimeZone::UTC));
+    assert!(alert.message.headline.plain().contains(route));
+    cluster.alerts.open.push(alert);
+    let mut sent = cluster.poll();
+    cluster.pass(24 * 60);
+    sent.extend(cluster.poll());
+    cluster.alerts.open.clear();
+    sent.extend(cluster.poll());
+    if let Outcome::RolledBack { failure, .. } = &mut cluster.report("rolled-back", "a").outcome {
+        failure.what = "regression".to_owned();
+        failure.message = format!("vps1: 9 of 9 requests for {route} of shop failed");
+    }
+    sent.extend(cluster.poll());
+    assert_eq!(sent.len(), 4);
+    for own in sent {
+        let text = json!(own.notification).to_string();
+        assert!(
+            text.contains("requests for one POST route of shop"),
+            "{text}"
+        );
+        assert!(!text.contains("jane"), "{text}");
     }
 }

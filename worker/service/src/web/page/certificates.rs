@@ -68,6 +68,7 @@ fn main(view: &PageView, status: &CertificateStatus) -> anyhow::Result<String> {
             message.steps.clear();
             let is_fine = message.level == Level::Fine;
             Top::new(
+                view,
                 if is_fine {
                     StateMark::Ok
                 } else {

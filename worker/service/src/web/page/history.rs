@@ -41,7 +41,7 @@ pub(super) async fn show(view: PageView) -> Response {
         .store
         .reports(Some(&view.known().cluster), MOST_REPORTS);
     let reports = match reports.await {
-        Ok(reports) => reports,
+        Ok(reports) => view.shown(reports),
         Err(error) => return layout::failed(&error.into()),
     };
     let headline = headline(&reports);
@@ -153,7 +153,7 @@ fn reason(outcome: &Outcome) -> String {
             "was skipped",
             "were skipped",
         ),
-        Outcome::RolledOut { nodes, .. } | Outcome::TakenBack { nodes } => node_list(nodes),
+        Outcome::RolledOut { nodes, .. } | Outcome::TakenBack { nodes, .. } => node_list(nodes),
         Outcome::RolledBack { failure, .. } => failed(failure).plain(),
         Outcome::Overtaken { by, .. } => format!("{} came after it", digits(by)),
         Outcome::Refused { findings } => {

@@ -4,6 +4,8 @@ use windlass_model::percent::encode_value;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Span, Text};
 
+use crate::web::reader::HttpReader;
+
 /// Hidden characters are written out, and nothing in it is markup.
 pub fn escaped(text: &str) -> String {
     let mut html = String::with_capacity(text.len());
@@ -20,9 +22,14 @@ pub fn escaped(text: &str) -> String {
     html
 }
 
-/// For `| safe` in a template. What stands in backticks is code, and a name keeps its direction to
-/// itself.
+/// For `| safe` in a template, without the text's private parts.
 pub fn sentence(text: &Text) -> String {
+    sentence_for(HttpReader::Anybody, text)
+}
+
+/// What stands in backticks is code, and a name keeps its direction to itself.
+pub(super) fn sentence_for(reader: HttpReader, text: &Text) -> String {
+    let text = reader.sees(text.clone());
     let spans = text.spans().iter().map(|span| match span {
         Span::Words(words) => with_code(words),
         Span::Name(name) => format!("<bdi>{}</bdi>", with_code(name)),

@@ -11,6 +11,8 @@ use axum::response::{Html, IntoResponse, Response};
 use serde::Serialize;
 use tera::{Context, Tera};
 
+use crate::web::reader::HttpReader;
+
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 /// With `no-referrer` a browser would send `Origin: null` with our own forms.
 pub const HEADERS: [(HeaderName, &str); 4] = [
@@ -32,6 +34,15 @@ pub struct Visitor {
     pub may_sign_out: bool,
     /// There is a token that the form would take.
     pub may_sign_in: bool,
+}
+
+impl Visitor {
+    pub(super) fn reader(&self) -> HttpReader {
+        match self.name {
+            Some(_) => HttpReader::Owner,
+            None => HttpReader::Anybody,
+        }
+    }
 }
 
 /// What stands around a view.

@@ -45,7 +45,7 @@ impl NodeRow {
             (StateMark::Busy, "rolls back")
         } else if rollback.back.contains(&self.name) {
             self.holds.clear();
-            (StateMark::Back, "runs its old release again")
+            (StateMark::Back, "has its previous files again")
         } else {
             return;
         };
@@ -71,7 +71,7 @@ pub(super) async fn start(
     views.sort_by_key(|view| headline(&view.overview).mark);
     let rows = views.iter().map(|view| {
         let own = headline(&view.overview);
-        let html = sentence(&own.message.headline);
+        let html = view.sentence(&own.message.headline);
         json!({ "name": view.known().cluster, "mark": own.mark.class(), "headline_html": html })
     });
     let needing = views
@@ -114,7 +114,7 @@ fn main(
     let (known, first) = (view.known(), headline(&view.overview));
     let mut top = match first.alert {
         Some(alert) => Top::of_alert(view, alert),
-        None => Top::new(first.mark, &first.message),
+        None => Top::new(view, first.mark, &first.message),
     };
     let others = view
         .overview
@@ -215,7 +215,7 @@ fn render(
 fn add_deeds(view: &PageView, top: &mut Top, hold: Option<String>) {
     let known = view.known();
     if let Some(report) = &known.refused_rollback {
-        let refusal = sentence(&known.told(report, &report.outcome).headline);
+        let refusal = view.sentence(&known.told(report, &report.outcome).headline);
         let why = link(&known.roll_path(report), "Why");
         top.add(&format!("<b>{refusal}</b> {why}"));
     }

@@ -51,15 +51,16 @@ pub(super) async fn show(view: PageView) -> Response {
         Ok(found) => found,
         Err(error) => return layout::failed(&error),
     };
+    let trace = trace.map(|it| view.shown(Arc::unwrap_or_clone(it)));
     let (top, message) = match (&report, &trace) {
         (Some(report), _) => ended(&view, report),
         (None, Some(trace)) => {
             let (mark, message) = rolling(view.known(), trace);
-            (Top::new(mark, &message), message)
+            (Top::new(&view, mark, &message), message)
         }
         (None, None) => return missing("There is no such roll, or it was too old to be kept."),
     };
-    let main = main(&view, &top, report.as_ref(), trace.as_deref(), number);
+    let main = main(&view, &top, report.as_ref(), trace.as_ref(), number);
     view.respond("history", &message.headline, main)
 }
 
@@ -132,7 +133,7 @@ fn ended(view: &PageView, report: &Report) -> (Top, Message) {
         && known.details.progress.is_unsettled(report)
         && let Some(deploying) = deployment::in_progress(known)
     {
-        return (Top::new(StateMark::Busy, &deploying), deploying);
+        return (Top::new(view, StateMark::Busy, &deploying), deploying);
     }
     if !is_latest {
         // What was to be typed then would now be about another roll.
@@ -145,7 +146,7 @@ fn ended(view: &PageView, report: &Report) -> (Top, Message) {
             .for_each(|step| step.command = None);
         message.about.push("There is a later report.".into());
     }
-    let mut top = Top::new(StateMark::of_outcome(&report.outcome), &message);
+    let mut top = Top::new(view, StateMark::of_outcome(&report.outcome), &message);
     if !message.steps.is_empty() {
         top.shape = report.outcome.word().to_owned();
     }
@@ -206,7 +207,7 @@ fn main(
         "number": number,
         "root": view.known().path(""),
         "changes": changes.map(|own| own.id),
-        "findings": report.map(findings).unwrap_or_default(),
+        "findings": report.map(|own| findings(view, own)).unwrap_or_default(),
         "nodes": nodes.collect::<Vec<_>>(),
         "is_untraced": has_turns && trace.is_none(),
     }))
@@ -237,7 +238,7 @@ fn column(view: &PageView, trace: &RollTrace, own: &NodeTrace, is_over: bool) ->
 }
 
 /// The places of a refusal's errors, which its sentences leave out.
-fn findings(report: &Report) -> Vec<Value> {
+fn findings(view: &PageView, report: &Report) -> Vec<Value> {
     let Outcome::Refused { findings } = &report.outcome else {
         return Vec::new();
     };
@@ -248,7 +249,7 @@ fn findings(report: &Report) -> Vec<Value> {
         let at = own.at.as_ref()?;
         let line = (at.line > 0).then(|| format!(":{}", at.line));
         let place = clean(&format!("{}{}", at.file, line.unwrap_or_default()));
-        Some(json!({ "place": place, "html": sentence(&Text::told(&own.message)) }))
+        Some(json!({ "place": place, "html": view.sentence(&Text::told(&own.message)) }))
     });
     placed.take(MOST_FINDINGS).collect()
 }

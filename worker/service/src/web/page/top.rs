@@ -6,17 +6,21 @@ use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use super::html::{escaped, sentence};
+use super::html::{escaped, sentence_for};
 use super::layout::Template;
 use super::view::PageView;
 use crate::overview::compat::ConcernKind;
 use crate::overview::headline::StateMark;
+use crate::web::reader::HttpReader;
 
 static TOP: Template = Template::new(include_str!("top.html"));
 static ALERT: Template = Template::new(include_str!("alert.html"));
 
 /// Further things that need a person are counted.
 const MOST_ALERTS: usize = 20;
+const SIGN_IN: &str = r#"<a href="/sign-in">Sign in</a> to see log lines and routes."#;
+const NO_SIGN_IN: &str =
+    "Log lines and routes need a sign-in, and so <code>api.token_file</code> in worker.yaml.";
 
 /// The fields that end in `html` are markup.
 #[derive(Default, Serialize)]
@@ -39,20 +43,42 @@ struct StepRow {
 }
 
 impl Top {
-    pub(super) fn new(mark: StateMark, message: &Message) -> Self {
+    pub(super) fn new(view: &PageView, mark: StateMark, message: &Message) -> Self {
+        let mut top = Self::for_reader(view.visitor.reader(), mark, message);
+        let shown = view.shown(message.clone());
+        if (&shown.headline, &shown.steps) != (&message.headline, &message.steps) {
+            top.add(match view.visitor.may_sign_in {
+                true => SIGN_IN,
+                false => NO_SIGN_IN,
+            });
+        }
+        top
+    }
+
+    fn for_reader(reader: HttpReader, mark: StateMark, message: &Message) -> Self {
+        let message = reader.sees(message.clone());
+        let sentence = |text: &Text| sentence_for(reader, text);
         let about: Vec<String> = message.about.iter().map(sentence).collect();
         let headline = sentence(&message.headline);
         Self {
             mark: mark.class(),
             headline_html: headline.strip_suffix('.').unwrap_or(&headline).to_owned(),
             lead_html: about.join(" "),
-            steps: message.steps.iter().map(StepRow::new).collect(),
+            steps: message
+                .steps
+                .iter()
+                .map(|step| StepRow::new(reader, step))
+                .collect(),
             ..Self::default()
         }
     }
 
     pub(super) fn plain(mark: StateMark, headline: &Text) -> Self {
-        Self::new(mark, &Message::new(Level::Fine, headline.clone()))
+        Self::for_reader(
+            HttpReader::Anybody,
+            mark,
+            &Message::new(Level::Fine, headline.clone()),
+        )
     }
 
     pub(super) fn of_alert(view: &PageView, alert: &Alert) -> Self {
@@ -60,7 +86,7 @@ impl Top {
             buttons_html: buttons(view, alert),
             shape: name(alert),
             path: view.known().alert_path(alert),
-            ..Self::new(StateMark::of_alert(alert), &alert.message)
+            ..Self::new(view, StateMark::of_alert(alert), &alert.message)
         }
     }
 
@@ -80,9 +106,9 @@ impl Top {
 }
 
 impl StepRow {
-    fn new(step: &Step) -> Self {
+    fn new(reader: HttpReader, step: &Step) -> Self {
         Self {
-            text_html: sentence(&step.text),
+            text_html: sentence_for(reader, &step.text),
             evidence: step
                 .evidence
                 .iter()

@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 use windlass_model::ids::ClusterName;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Text;
+use windlass_report::report::public::Public;
 use windlass_report::report::times::moment;
 
-use super::html::{encoded, escaped};
+use super::html::{encoded, escaped, sentence_for};
 use super::layout::{self, Frame, Menu, Visitor};
 use crate::overview::ClusterOverview;
 use crate::overview::known::KnownCluster;
@@ -96,7 +97,9 @@ impl PageView {
     ) -> anyhow::Result<Self> {
         Ok(Self {
             api: Arc::clone(api),
-            overview: ClusterOverview::read(api, cluster).await?,
+            overview: visitor
+                .reader()
+                .sees(ClusterOverview::read(api, cluster).await?),
             visitor,
             name: String::new(),
             build: None,
@@ -108,6 +111,16 @@ impl PageView {
         &self.overview.known
     }
 
+    /// With its private parts only for a visitor who has signed in.
+    pub(super) fn shown<T: Public>(&self, value: T) -> T {
+        self.visitor.reader().sees(value)
+    }
+
+    /// The same as HTML.
+    pub(super) fn sentence(&self, text: &Text) -> String {
+        sentence_for(self.visitor.reader(), text)
+    }
+
     /// `current`: the menu's entry.
     pub(super) fn respond(
         &self,
@@ -117,7 +130,11 @@ impl PageView {
     ) -> Response {
         let known = self.known();
         let frame = Frame {
-            title: title.plain().trim_end_matches('.').to_owned(),
+            title: self
+                .shown(title.clone())
+                .plain()
+                .trim_end_matches('.')
+                .to_owned(),
             cluster: Some(known.cluster.to_string()),
             style: None,
             visitor: self.visitor.clone(),

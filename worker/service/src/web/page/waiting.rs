@@ -12,6 +12,7 @@ use windlass_report::preview::CommitState;
 use windlass_report::report::alert::AlertKind;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Text;
+use windlass_report::report::public::public_reason;
 use windlass_report::report::times::moment;
 
 use super::html::{escaped, sentence};
@@ -44,7 +45,7 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
             view.button("Delete it", "forget", of),
         ];
         json!({
-            "html": sentence(&own.step.text),
+            "html": view.sentence(&own.step.text),
             "command": own.step.command.as_deref().map(clean),
             "buttons_html": buttons.join(" ").trim(),
         })
@@ -140,7 +141,7 @@ fn request(own: &PullRequestRecord) -> Value {
         "head": digits(&own.head),
         "preview": id.map(super::html::encoded),
         "mark": mark.class(),
-        "verdict": status.map_or_else(|| "not checked yet".to_owned(), |own| clean(&own.description)),
+        "verdict": status.map_or_else(|| "not checked yet".to_owned(), |own| clean(&public_reason(&own.description))),
     })
 }
 

@@ -16,6 +16,7 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use windlass_adapters::store::Store;
 use windlass_report::preview::Preview;
+use windlass_report::report::public::Public as _;
 
 use super::page::layout::{Frame, STYLE, Template, document};
 use view::PreviewPage;
@@ -44,7 +45,7 @@ async fn style() -> Response {
 
 async fn page(State(store): State<Store>, Path(id): Path<String>) -> Response {
     let answer = match store.preview(&id).await {
-        Ok(Some(preview)) => html(&preview),
+        Ok(Some(preview)) => html(&preview.public()),
         Ok(None) => {
             let gone = "There is no such preview, or it was too old to be kept.\n";
             return (StatusCode::NOT_FOUND, HEADERS, gone).into_response();
