@@ -1,12 +1,12 @@
 #!/bin/bash
-# newer-program.sh PACKAGE SUITE: puts the program of a later Debian release's package beside the machine's own.
+# newer-program.sh PACKAGE SUITE NAME: puts the program of a later Debian release's package beside the machine's own, as NAME.
 # It must run with Debian 12's libraries. It comes from the machine's own mirror, and apt verifies it; the
 # machine's sources and packages stay as they are. Run by setup.sh, as root. Where it cannot be downloaded,
 # the tests that need it fail and name it.
 set -euo pipefail
 into=/usr/local/lib/windlass-tests
-package=$1 suite=$2
-if [ -x "$into/$package" ]; then exit 0; fi
+package=$1 suite=$2 name=$3
+if [ -x "$into/$name" ]; then exit 0; fi
 # shellcheck source=tests/lab/base/apt.sh
 . "$(dirname "$(readlink -f "$0")")/../tests/lab/base/apt.sh"
 
@@ -24,4 +24,4 @@ if ! { "${apt[@]}" update && "${apt[@]}" download "$package"; }; then
     exit 0
 fi
 dpkg-deb --extract "$package"_*.deb unpacked
-install -D -m 0755 "unpacked/usr/bin/$package" "$into/$package"
+install -D -m 0755 "unpacked/usr/bin/$package" "$into/$name"

@@ -88,14 +88,16 @@ group dist "to build and sign the release files" mmdebstrap debian-archive-keyri
 group package "to build the package and a repository for its trial" dpkg-dev
 group image "to build the image and to read the compose file" podman runc docker-compose
 
-# newer GROUP PACKAGE SUITE: a program that is missing in Debian 12, or too old.
+# newer GROUP PACKAGE SUITE [NAME]: a program that is missing in Debian 12, or too old.
 newer_programs=()
 newer() {
-    if [[ " $groups " == *" $1 "* ]] && [ ! -x "/usr/local/lib/windlass-tests/$2" ]; then newer_programs+=("$2/$3"); fi
+    if [[ " $groups " == *" $1 "* ]] && [ ! -x "/usr/local/lib/windlass-tests/${4:-$2}" ]; then newer_programs+=("$2/$3/${4:-$2}"); fi
 }
 # Pebble 2.4 supports neither renewal information (RFC 9773) nor profiles.
 newer newer-pebble pebble forky
 newer ntfy ntfy trixie
+# Only ntfy 2.16 and later can replace a scheduled message.
+newer ntfy ntfy forky ntfy-forky
 rabbitmq4=$(dirname "$0")/../tests/broker/rabbitmq4.sh
 if [[ " $groups " != *" rabbitmq4 "* ]] || [ -d "$("$rabbitmq4" --path)" ]; then rabbitmq4=; fi
 if [ ${#missing[@]} = 0 ] && [ ${#newer_programs[@]} = 0 ] && [ -z "$rabbitmq4" ]; then exit 0; fi
@@ -143,6 +145,7 @@ install_missing() {
 if [ ${#missing[@]} -gt 0 ]; then install_missing; fi
 # After apt-get update, so that it finds the machine's own mirror.
 for program in "${newer_programs[@]}"; do
-    "${as_root[@]}" "$(dirname "$0")/newer-program.sh" "${program%/*}" "${program#*/}"
+    IFS=/ read -ra words <<<"$program"
+    "${as_root[@]}" "$(dirname "$0")/newer-program.sh" "${words[@]}"
 done
 if [ -n "$rabbitmq4" ]; then "${as_root[@]}" "$rabbitmq4"; fi

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """git-host.py ADDRESS FOLDER: serves the folder's Git repositories over HTTPS with its `host.pem`, while that file exists.
 
-It also stands in for ntfy, and appends each message to `messages`.
+It also stands in for ntfy, and appends each message to `messages`. Like Debian 13's ntfy, it cannot replace messages.
 """
 
 import os
@@ -20,6 +20,9 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         path, _, query = self.path.partition("?")
         request = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if ".git/" not in path and path.count("/") > 1:
+            self.send_error(404)
+            return
         if ".git/" not in path:
             with (folder / "messages").open("ab") as file:
                 file.write(request + b"\n")

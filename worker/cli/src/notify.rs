@@ -8,6 +8,7 @@ use clap::builder::PossibleValuesParser;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use jiff::Timestamp;
+use windlass_model::model;
 use windlass_operations::console::Console as _;
 use windlass_operations::notify::{self, HEARTBEAT, NewNotifyTarget};
 use windlass_operations::runtime::runtime;
@@ -17,12 +18,14 @@ use windlass_service::daemon::notifications::RolledTargets;
 use windlass_service::daemon::operator_requests::open_store;
 use windlass_service::notify::attempt::{NotifyError, SendOptions, SendRetry};
 use windlass_service::notify::committed::{self, CommittedTargets};
+use windlass_service::notify::coverage::NotifyCoverage;
 use windlass_service::notify::heartbeat;
 use windlass_service::notify::notification::Notification;
 use windlass_service::notify::targets::{KINDS, TargetConfigExt as _};
 
 use super::Exit;
 use super::options::ConfigArg;
+use super::output::Output;
 use super::session::Session;
 use super::worker::read;
 
@@ -107,20 +110,30 @@ pub(super) fn run(session: &Session<'_>, action: NotifyAction) -> anyhow::Result
     })
 }
 
-/// For `status`, whose JSON and exit code it leaves alone. Only a worker knows its `worker.yaml`.
-pub(super) fn mention_nobody(session: &Session<'_>) {
-    let output = session.output;
-    if let Some(worker) = session
-        .worker
-        .filter(|worker| !worker.notifies && !output.is_json())
-        && let Ok(snapshot) = session.snapshot(None)
+/// `None` on another machine than the worker's, which alone knows its `worker.yaml`.
+pub(super) fn coverage(session: &Session<'_>) -> Option<NotifyCoverage> {
+    let (worker, snapshot) = (session.worker?, session.snapshot(None).ok()?);
+    let local = worker.notify.iter();
+    let mut groups = Vec::from_iter(local.map(|it| (it.clone(), SendOptions::new(None))));
+    match CommittedTargets::open(&snapshot, &worker.directories.age_identities) {
+        Ok(targets) => groups.extend(targets.map(|it| (it.config.clone(), it.options(None)))),
+        Err(_) if groups.is_empty() => return Some(NotifyCoverage::UNUSABLE),
+        Err(_) => {}
+    }
+    let model = model::load(&snapshot).model;
+    Some(NotifyCoverage::read(&groups, model.as_deref(), &worker.state))
+}
+
+/// For `status`, whose exit code it leaves alone.
+pub(super) fn mention_nobody(output: &Output, coverage: Option<&NotifyCoverage>) {
+    if let Some(warning) = coverage
+        .and_then(|it| it.warning)
+        .filter(|_| !output.is_json())
     {
-        let line = match CommittedTargets::open(&snapshot, &worker.directories.age_identities) {
-            Ok(Some(targets)) if committed::reaches_anybody(&targets.config) => return,
-            Ok(_) => "Nobody is notified of alerts: see `windlass notify add --help`.",
-            Err(_) => "The worker cannot use notify.yaml: `windlass notify test` shows why.",
-        };
-        output.text(&format!("\n{}", output.layout().paragraph(&line.into())));
+        output.text(&format!(
+            "\n{}",
+            output.layout().paragraph(&Text::told(warning))
+        ));
     }
 }
 

@@ -16,6 +16,7 @@ use windlass_operations::backup::coverage::{self, BackupShortfall};
 use windlass_operations::console::Console as _;
 use windlass_operations::examples;
 use windlass_operations::held::{correction, held_commit, rolled_commit, rolled_model};
+use windlass_operations::remote_worker::has_worker;
 use windlass_operations::runtime::runtime;
 use windlass_render::component;
 use windlass_report::health::drill::NodeRisks;
@@ -27,12 +28,13 @@ use windlass_report::report::alert::Alert;
 use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::{Level, Message, Step};
 use windlass_report::report::refusal::finding_step;
-use windlass_report::report::status::{self, ClusterFacts, first_to_end, is_stuck};
+use windlass_report::report::status::{self, ClusterFacts, RolledBy, first_to_end, is_stuck};
 use windlass_service::certificates::{self, CertificateView};
 use windlass_service::daemon::status_socket;
 use windlass_service::health::HealthCheck;
 use windlass_service::json_output::{ClusterStatus, StatusAlert, StatusBackups};
 use windlass_service::members::Wanted;
+use windlass_service::notify::coverage::NotifyCoverage;
 use windlass_service::overview::latest;
 use windlass_service::overview::short_status::StatusVerdict;
 use windlass_service::roll::Probes;
@@ -43,7 +45,7 @@ use super::options::Global;
 use super::output::Output;
 use super::session::Session;
 use super::worker_checkout::{self, MirrorUse, WorkerCheckout};
-use super::{BuiltInFiles, Exit, history, outdated, worker};
+use super::{BuiltInFiles, Exit, history, notify, outdated, worker};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct StatusArgs {
@@ -96,7 +98,7 @@ pub(super) fn from_worker(
     if let Ok(Some(mirror)) = &mirror {
         let session = Session::of_worker(mirror, output);
         mention_backups(&session, backup_shortfall(&session, None));
-        super::notify::mention_nobody(&session);
+        notify::mention_nobody(output, notify::coverage(&session).as_ref());
         mention_outdated(&session, files)?;
     }
     Ok(Some(match status.verdict {
@@ -129,25 +131,22 @@ pub(super) async fn run(
     let mut alerts = HealthReport::of(&health).into_alerts();
     alerts.extend(traffic_alerts(session, &model).await);
     alerts.sort_by_key(|alert| !alert.urgent);
-    let listed = alerts.iter().map(|alert| StatusAlert {
-        subject: alert.key.subject.clone(),
-        urgent: alert.urgent,
-        title: alert.message.headline.plain(),
-    });
     let history = history::read(session, &model.cluster.name).await;
     let rolled = rolled_commit(session, &observed);
     let shortfall = backup_shortfall(session, rolled.as_deref());
+    let notifications = notify::coverage(session).or_else(|| unwatched(session, &observed));
     let status = ClusterStatus {
         observed,
         certificates,
         components: health.components(),
         applications: health.applications(&ApplicationTable::default()),
         health: HealthGrid::of(&health),
-        alerts: listed.collect(),
+        alerts: alerts.iter().map(listed).collect(),
         backups: shortfall.as_ref().map(|it| StatusBackups {
             missing: it.missing.iter().cloned().collect(),
             warning: it.line.plain(),
         }),
+        notifications,
         latest: history.latest,
         unfinished: history.unfinished,
     };
@@ -167,13 +166,28 @@ pub(super) async fn run(
     })?;
     mention_single_points(session, rolled.as_deref());
     mention_backups(session, shortfall);
-    super::notify::mention_nobody(session);
+    notify::mention_nobody(session.output, status.notifications.as_ref());
     mention_outdated(session, files)?;
-    let has_trouble = messages
-        .iter()
-        .any(|message| message.level == Level::Trouble);
+    let has_trouble = messages.iter().any(|it| it.level == Level::Trouble);
     let is_fine = alerts.is_empty() && !has_trouble;
     Ok(exit(&status, if is_fine { best } else { Exit::Findings }))
+}
+
+fn listed(alert: &Alert) -> StatusAlert {
+    StatusAlert {
+        subject: alert.key.subject.clone(),
+        urgent: alert.urgent,
+        title: alert.message.headline.plain(),
+    }
+}
+
+/// For a single node that its owner rolls manually.
+fn unwatched(session: &Session<'_>, observed: &Observed) -> Option<NotifyCoverage> {
+    let is_unwatched = observed.nodes.len() == 1
+        && observed.states().any(|state| state.current.is_some())
+        && latest::roller(observed) == RolledBy::Person
+        && !has_worker(session);
+    is_unwatched.then_some(NotifyCoverage::NO_WORKER)
 }
 
 /// Only a worker has the history from which they follow.

@@ -18,10 +18,9 @@ use windlass_model::finding::Severity;
 use windlass_model::ids::short_commit;
 use windlass_operations::console::Console as _;
 use windlass_operations::runtime::runtime;
-use windlass_service::config::{ClusterConfig, Config, SERVICE_CONFIG};
+use windlass_service::config::{ClusterConfig, Config, NotifyConfig, SERVICE_CONFIG};
 use windlass_service::daemon::certificates::directories;
 use windlass_service::daemon::operator_requests::open_store;
-use windlass_service::notify::committed::reaches_anybody;
 use windlass_service::overview::pushed_keys::is_planned_push;
 
 use super::options::Global;
@@ -37,8 +36,8 @@ pub(super) struct WorkerCheckout {
     pub(super) state: PathBuf,
     /// The newest commit that was planned, unless it is the one in use.
     pub(super) pushed: Option<String>,
-    /// Whether `worker.yaml` notifies anybody.
-    pub(super) notifies: bool,
+    /// The targets of `worker.yaml`.
+    pub(super) notify: Option<NotifyConfig>,
     _repository: TempDir,
 }
 
@@ -106,7 +105,7 @@ impl WorkerCheckout {
             directories: directories(&config, cluster),
             state: config.state.clone(),
             pushed: pushed.filter(|pushed| *pushed != commit),
-            notifies: config.notify.as_deref().is_some_and(reaches_anybody),
+            notify: config.notify.as_deref().cloned(),
             _repository: repository,
         })
     }

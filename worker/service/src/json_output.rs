@@ -11,6 +11,7 @@ use windlass_report::health::HealthGrid;
 use windlass_report::report::applications::ApplicationTable;
 
 use crate::certificates::CertificateView;
+use crate::notify::coverage::NotifyCoverage;
 
 /// What the nodes hold, what they serve, and how the last roll ended.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -34,6 +35,9 @@ pub struct ClusterStatus {
     /// Absent if the backups lack nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<StatusBackups>,
+    /// Absent where the cluster has a worker that this command has not reached, or several nodes and no worker.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notifications: Option<NotifyCoverage>,
     /// Of this state directory; absent where it knows of none.
     pub latest: Option<Report>,
     /// Begun, and not over: under way, or left by one who died.

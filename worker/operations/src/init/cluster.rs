@@ -237,6 +237,8 @@ fn next_steps(dir: &Path, args: &InitOptions) -> Vec<Step> {
         steps.push(Step::new("Roll it out:").command("windlass roll"));
     } else {
         steps.push(Step::new("Install the worker:").command("windlass worker install"));
+        let notified = Step::new("Nobody is notified of an outage until you add a target:");
+        steps.push(notified.command("windlass notify add ntfy"));
         steps.push(Step::new("Roll it out:").command("git push"));
     }
     if args.has_zone {

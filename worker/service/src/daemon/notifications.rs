@@ -23,6 +23,7 @@ use crate::notify::committed::CommittedTargets;
 use crate::notify::heartbeat::HeartbeatTask;
 use crate::notify::notifier::Notifier;
 use crate::notify::sender::OutboxSender;
+use crate::notify::silence::SilenceTask;
 use crate::periodic::{PeriodicDriver, TaskSuccesses};
 use crate::web::api::Api;
 
@@ -53,6 +54,8 @@ pub(super) fn start(
             .tasks
             .spawn(targets.follow(slot, driver.stop.clone()));
     }
+    let silence = SilenceTask::new(slots.clone(), config.state.clone(), Arc::clone(api));
+    driver.spawn(None, silence);
     let public_url = config.public_url.as_ref().map(|url| url.as_str());
     driver.spawn(
         None,

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! `notifier` takes these steps for each `audience`, and stores their state with the outbox in one
-//! transaction.
+//! transaction. A dead worker is reported by others: see `heartbeat` and `silence`.
 
 pub mod address;
 pub mod attempt;
@@ -13,6 +13,7 @@ pub(crate) mod audience;
 mod changes;
 mod claims;
 pub mod committed;
+pub mod coverage;
 mod failover;
 pub mod heartbeat;
 mod http;
@@ -25,6 +26,8 @@ mod printed;
 pub mod quiet_hours;
 pub(crate) mod sender;
 mod server;
+pub(crate) mod silence;
+mod silence_alarm;
 pub(crate) mod target;
 pub mod targets;
 #[cfg(test)]

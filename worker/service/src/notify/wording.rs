@@ -4,7 +4,8 @@ use jiff::SignedDuration;
 use windlass_adapters::store::latest_roll::ROLLBACK;
 use windlass_adapters::store::reports::Report;
 use windlass_model::ids::NodeName;
-use windlass_report::report::message::{Level, Message, Text};
+use windlass_report::report::message::{Level, Message, Step, Text};
+use windlass_report::report::public::public_reason;
 use windlass_report::report::roll::{self, RollSubject};
 
 use super::notification::NotificationChange;
@@ -42,7 +43,11 @@ pub(super) fn reminder(
 pub(super) fn resolved(recovery: Option<&str>, headline: &str, age: SignedDuration) -> Message {
     let headline = match recovery {
         Some(recovery) => format!("Resolved: {recovery}"),
-        None => format!("Resolved (was: {}).", headline.trim_end_matches('.')),
+        // Earlier releases stored the headline with its private parts.
+        None => format!(
+            "Resolved (was: {}).",
+            public_reason(headline).trim_end_matches('.')
+        ),
     };
     Message::new(Level::Fine, headline).about(format!("The alert was open for {}.", length(age)))
 }
@@ -57,6 +62,23 @@ pub(super) fn was_offline(node: Option<&NodeName>, duration: SignedDuration) -> 
             length(duration)
         ))
         .about("It sends its alerts from that time only if a new check confirms them.")
+}
+
+/// The scheduled alarm, which ntfy delivers after `delay`.
+pub(super) fn silent(machine: &str, delay: SignedDuration) -> Message {
+    let headline = Text::fill("The worker on {} is not responding.", [machine]);
+    Message::new(Level::Trouble, headline)
+        .about(format!(
+            "It has not contacted ntfy for {}. Its machine may be down, and no other alert is sent.",
+            length(delay)
+        ))
+        .about("If you removed the worker or this target, ignore this message; it is not repeated.")
+        .step(Step::new("Check the cluster:").command("windlass status"))
+}
+
+pub(super) fn responds_again(machine: &str, age: SignedDuration) -> Message {
+    let recovery = Text::fill("The worker on {} responds again.", [machine]);
+    resolved(Some(&recovery.plain()), "", age)
 }
 
 pub(super) const REACHES_NO_PEER: &str =

@@ -15,7 +15,7 @@ const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
 impl DaemonFixture {
-    fn with_checkout() -> Self {
+    pub(super) fn with_checkout() -> Self {
         let world = Self::new();
         let identity =
             String::from_utf8(Command::new("age-keygen").output().unwrap().stdout).unwrap();
@@ -43,7 +43,7 @@ impl DaemonFixture {
     }
 
     /// Runs a command in the checkout, and requires its exit code and some words.
-    fn owner(&self, words: &str, input: &str, code: i32, expected: &str) {
+    pub(super) fn owner(&self, words: &str, input: &str, code: i32, expected: &str) {
         self.write("input", input);
         let mut command = Command::new(env!("CARGO_BIN_EXE_windlass"));
         command
@@ -62,24 +62,29 @@ impl DaemonFixture {
         );
     }
 
-    fn in_work(&self, words: &str) -> String {
+    pub(super) fn in_work(&self, words: &str) -> String {
         self.git(&self.path("work"), &Vec::from_iter(words.split(' ')))
     }
 
     /// As when another worker has rolled it out.
-    fn set_rolled(&self, commit: &str) {
+    pub(super) fn set_rolled(&self, commit: &str) {
         let database = Connection::open(self.path("state/windlass.db")).unwrap();
         let update = "UPDATE cluster SET rolled = ?1 WHERE name = 'example'";
         assert_eq!(database.execute(update, [commit]).unwrap(), 1);
     }
 
-    fn status_on_worker(&self) -> String {
+    /// On one line.
+    pub(super) fn status_on_worker(&self, options: &[&str]) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_windlass"));
-        command.arg("status").current_dir(self.dir.path());
+        command
+            .arg("status")
+            .args(options)
+            .current_dir(self.dir.path());
         command
             .env("WINDLASS_CONFIG", self.path("worker.yaml"))
             .env("WINDLASS_CLUSTER", "example");
-        String::from_utf8(command.output().unwrap().stdout).unwrap()
+        let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        Vec::from_iter(text.split_whitespace()).join(" ")
     }
 }
 
@@ -179,11 +184,11 @@ fn a_worker_takes_the_rolled_out_targets_and_keeps_them() {
     let worker = world.start();
     world.wait_for_report_of(&broken);
     world.set_rolled(&without);
-    assert!(world.status_on_worker().contains("Nobody is notified"));
+    assert!(world.status_on_worker(&[]).contains("Nobody is notified"));
     world.set_rolled(&with);
     assert_eq!(server.wait_for(1)[0].json()["subject"], broken);
     heart.wait_for(1);
-    assert!(!world.status_on_worker().contains("Nobody is notified"));
+    assert!(!world.status_on_worker(&[]).contains("Nobody is notified"));
     world.notify_test_gives(0, "accepted by example/webhook and example/heartbeat");
     drop(worker);
 

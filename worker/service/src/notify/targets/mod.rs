@@ -67,6 +67,8 @@ kinds! {
     webhook: WebhookTarget,
 }
 
+pub(super) use ntfy::NtfyTopic;
+
 impl TargetConfig {
     pub fn name(&self) -> String {
         let kind = self.kinds().first().map(|(key, _)| *key);
@@ -94,6 +96,11 @@ impl TargetConfig {
     pub(super) fn server(&self, options: &SendOptions) -> Option<TargetServer> {
         let kind = self.kinds().first().map(|(_, kind)| *kind)?;
         kind.server(&SendAttempt::new(options, self.unencrypted))
+    }
+
+    /// `None` for another kind, and where the topic's file cannot be read.
+    pub(super) fn ntfy_topic(&self, options: &SendOptions) -> Option<NtfyTopic> {
+        NtfyTopic::open(self.ntfy.as_ref()?, options, self.unencrypted)
     }
 
     pub(super) async fn send_to_rest(
