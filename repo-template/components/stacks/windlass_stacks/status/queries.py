@@ -3,6 +3,7 @@
 import os
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import NoReturn
 
@@ -11,7 +12,7 @@ from windlass_lib.docker import DockerError, Json
 from windlass_lib.image_name import ImageName
 
 from ..definitions import Service, Stack, node
-from ..errors import RetryLater, StepError
+from ..errors import NOT_HERE, RetryLater, StepError
 from ..handover import instances
 from ..images import images
 from ..one_off import relay
@@ -71,6 +72,10 @@ def execute(stack: Stack, name: str, words: list[str]) -> NoReturn:
         raise StepError(f"name one of the services: {', '.join(service.name for service in candidates)}")
     found = [container for service in candidates for container in instances.containers(service)]
     if not found:
+        # Standard error is the command's, so passing it to the next node prints nothing.
+        with suppress(DockerError):
+            if any(services.running(existing) for _, existing in _sources(stack, name)):
+                sys.exit(NOT_HERE)
         raise RetryLater(f"no container of {name or stack.name} runs on {node().name}")
     if sys.stdin.isatty():
         os.execvp("docker", ["docker", "exec", "-it", found[0]["Id"], *(words or ["sh"])])
