@@ -59,7 +59,7 @@ with frozen.paused(sys.argv[1]):
         [ $victim = caller ] || systemctl kill --signal=KILL "$(systemctl list-units --plain --no-legend 'run-*' | awk '/Pause containers/ { print $1 }')"
         [ $victim = unit ] || kill -KILL $!
         # Sooner than the pause would end by itself.
-        keep_trying 20 0.2 nothing_is_paused
+        keep_trying 6 0.2 nothing_is_paused
         kill -KILL $! 2>/dev/null || true
     done
 }
@@ -97,10 +97,13 @@ databases_are_restored() {
 break_dumps() {
     inside db rm /usr/bin/mariadb-dump
     if windlass-backups dump-postgres; then false; fi
-    # No pause stops a writer outside of Docker.
-    systemd-run --unit=outsider sh -c 'while date +%N >/var/lib/docker/volumes/blog_index/_data/outside; do :; done'
+    install /dev/stdin /usr/local/bin/docker <<WRAPPER
+#!/bin/sh
+case "\$*" in *pause\ $(container index)*) echo 'it cannot be paused' >&2; exit 1 ;; esac
+exec /usr/bin/docker "\$@"
+WRAPPER
 }
 
-drop_words() { systemctl stop outsider && db 'DROP TABLE words'; }
+drop_words() { rm /usr/local/bin/docker && db 'DROP TABLE words'; }
 
 words_are_restored() { eventually prints 2 db 'SELECT COUNT(*) FROM words'; }

@@ -163,6 +163,8 @@ class _Capture:
         finally:
             self._deadline = None
         states = {}
+        # A write within the same tick of the kernel's clock would leave a file's time unchanged.
+        time.sleep(0.02)
 
         def note(file: OpenFile) -> None:
             states[file.entry["path"]] = _state(file.entry["path"], os.fstat(file.handle))

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 
-from windlass_lib import docker
 from windlass_lib.errors import Failure, last_line
 
 from ..system import chunks, lock, require_room
@@ -29,11 +28,11 @@ def turn() -> AbstractContextManager[object]:
 def paused(*containers: str) -> Iterator[None]:
     """In a unit of its own, so that systemd resumes the containers whichever process is killed."""
     options = ["--quiet", "--collect", "--pipe", "--description=Pause containers for a backup"]
-    options.append(f"--property=ExecStopPost=-docker unpause {' '.join(containers)}")
+    options.append(f"--property=ExecStopPost=-/bin/sh -c 'docker unpause {' '.join(containers)} >/dev/null 2>&1'")
     command, pipe = ["systemd-run", *options, "bash", "-c", PAUSE, "bash", *containers], subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=True) as child:
         assert child.stdout
-        if not all(child.stdout.readline() for _ in containers) or not all(map(_is_paused, containers)):
+        if not all(child.stdout.readline() for _ in containers):
             raise Failure(f"docker pause failed: {last_line(child.communicate()[1])}")
         try:
             yield
@@ -43,11 +42,6 @@ def paused(*containers: str) -> Iterator[None]:
         child.communicate(b"\n")
     if child.returncode:
         raise Failure(TOO_SLOW)
-
-
-def _is_paused(container: str) -> bool:
-    """After a failure, the lines that were read are those of `docker unpause`."""
-    return bool(docker.call("GET", f"/containers/{container}/json")["State"]["Paused"])
 
 
 def _refuse(error: OSError) -> None:
