@@ -1,6 +1,8 @@
 //! How a roll ended. Exit code, journal, log, status, API and notifications all report this one
 //! value, so that they cannot disagree.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_model::codes::plan::CANCELLED;
@@ -20,6 +22,9 @@ pub enum Outcome {
         nodes: Vec<NodeName>,
         /** Left out of the roll; behind now. */
         skipped: Vec<Skipped>,
+        /** The edges whose requests a soak could not count in full, with the reason. */
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        uncounted: BTreeMap<NodeName, String>,
     },
     RolledBack {
         failure: RollFailure,

@@ -193,14 +193,14 @@ impl Machines<'_> {
         }
         let (node, act) = (step.node().unwrap().clone(), step.act().unwrap());
         let RollStep::Hold(hold) = step else {
-            return RollEvent::Done { node, act };
+            return RollEvent::done(node, act);
         };
         match hold
             .gates
             .iter()
             .find(|it| !self.passes(&it.node, &it.gate))
         {
-            None => RollEvent::Done { node, act },
+            None => RollEvent::done(node, act),
             Some(failed) => RollEvent::Failed {
                 culprit: (failed.node != node).then(|| failed.node.clone()),
                 what: failed.gate.label.clone(),

@@ -121,8 +121,6 @@ pub enum ComparisonWarning {
     /// The turn was begun on another machine.
     NoWorkerBaseline,
     NoResult(NodeName),
-    /// An edge's requests cannot be counted, for this reason.
-    NotCounted(NodeName, String),
 }
 
 impl ComparisonWarning {
@@ -146,7 +144,6 @@ impl fmt::Display for ComparisonWarning {
             Self::NoWorkerBaseline => f.write_str(
                 "not compared from the worker: its baseline was taken on another machine",
             ),
-            Self::NotCounted(node, why) => write!(f, "not compared: the requests at {node}: {why}"),
             Self::NoResult(node) => {
                 write!(f, "not compared in full: probes on {node} gave no result")
             }

@@ -79,9 +79,10 @@ impl RollState {
         };
         match event {
             RollEvent::Begun { act, .. } => self.record_begun(plan, &name, *act),
-            RollEvent::Done { act, .. } => self
-                .ended(&name, *act)
-                .map(|()| self.advanced(plan, &name, *act, entry.at)),
+            RollEvent::Done { act, uncounted, .. } => self.ended(&name, *act).map(|()| {
+                self.uncounted.extend(uncounted.clone());
+                self.advanced(plan, &name, *act, entry.at);
+            }),
             RollEvent::Failed {
                 act,
                 what,

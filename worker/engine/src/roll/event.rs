@@ -55,6 +55,9 @@ pub enum RollEvent {
     Done {
         node: NodeName,
         act: TurnAction,
+        /** The edges whose requests a soak could not count in full, with the reason. */
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        uncounted: BTreeMap<NodeName, String>,
     },
     /// It was done, or could not be, and the answer is no.
     Failed {
@@ -168,6 +171,14 @@ pub enum AttemptStatus {
 }
 
 impl RollEvent {
+    pub fn done(node: NodeName, act: TurnAction) -> Self {
+        Self::Done {
+            node,
+            act,
+            uncounted: BTreeMap::new(),
+        }
+    }
+
     pub fn node(&self) -> Option<&NodeName> {
         match self {
             Self::Opened { .. }

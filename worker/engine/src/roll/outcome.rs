@@ -41,6 +41,7 @@ pub(super) fn outcome(plan: &Plan, state: &RollState) -> Outcome {
         _ => Outcome::RolledOut {
             nodes: state.confirmed.clone(),
             skipped: plan.skipped.clone(),
+            uncounted: state.uncounted.clone(),
         },
     }
 }

@@ -128,6 +128,8 @@ pub struct RollState {
     pub(super) surveyed: Option<usize>,
     /// Labels of gates that failed before the roll, and have not held since.
     pub(super) excused: BTreeMap<NodeName, BTreeSet<String>>,
+    /// The edges whose requests a soak could not count in full, with the reason.
+    pub(super) uncounted: BTreeMap<NodeName, String>,
     pub(super) refused: Findings,
     pub(super) fenced: Option<String>,
     /// Nodes in the order in which they were confirmed.
@@ -153,6 +155,7 @@ impl RollState {
             opened: false,
             surveyed: None,
             excused: BTreeMap::new(),
+            uncounted: BTreeMap::new(),
             refused: Findings::default(),
             fenced: None,
             confirmed: Vec::new(),

@@ -87,7 +87,7 @@ impl Roll {
             act,
         })
         .unwrap();
-        self.note(RollEvent::Done { node, act }).unwrap();
+        self.note(RollEvent::done(node, act)).unwrap();
     }
 
     fn fail(&mut self, name: &str, act: TurnAction, culprit: Option<NodeName>) {
@@ -165,6 +165,32 @@ fn all_nodes_are_staged_and_checked_before_the_first_is_touched() {
     assert!(roll.note(begin).is_err(), "a drain was skipped");
     let roll = Roll::new(plan()).staged();
     assert_eq!(roll.acts(), [("a".into(), Some(TurnAction::Drain))]);
+}
+
+#[test]
+fn the_outcome_names_an_edge_that_an_earlier_soak_could_not_count() {
+    let mut roll = Roll::new(plan()).staged();
+    let (act, missing) = (TurnAction::Soak, [(node("b"), "no log".to_owned())]);
+    roll.turn_until("a", act);
+    let (node, uncounted) = (node("a"), missing.clone().into());
+    roll.note(RollEvent::Begun {
+        node: node.clone(),
+        act,
+    })
+    .unwrap();
+    roll.note(RollEvent::Done {
+        node,
+        act,
+        uncounted,
+    })
+    .unwrap();
+    roll.act("a", TurnAction::Confirm);
+    roll.turn_until("b", TurnAction::Gates);
+    roll.turn_until_end("b");
+    let RollStep::Finish(Outcome::RolledOut { uncounted, .. }) = roll.next().remove(0) else {
+        panic!("the roll has not ended");
+    };
+    assert_eq!(Vec::from_iter(uncounted), missing);
 }
 
 #[test]

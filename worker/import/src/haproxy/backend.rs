@@ -76,16 +76,7 @@ pub(super) fn site_keys(
             "HAProxy connected to the port that the client used; the site uses {port}"
         )));
     }
-    if first.has("ssl") {
-        keys.push_str("scheme: https\n");
-        let is_public = !first.is_private() && node_at(model, &first.host).is_none();
-        if is_public && first.has_value("verify", "none") {
-            let reason = "HAProxy accepted any certificate; the site verifies a public server's, and needs `vars.haproxy.ca` for a self-signed one";
-            item.notes.insert(first.at.review(reason));
-        }
-    } else if first.has_value("proto", "h2") {
-        keys.push_str("scheme: h2c\n");
-    }
+    keys += scheme(first, model, item);
     keys += &balancing(proxy.section, hosts.len(), item);
     keys += &health(proxy.section, item);
     keys.extend(timeout(proxy.section, item));
@@ -99,6 +90,21 @@ pub(super) fn site_keys(
             .map(|option| format!("server: {option}"))
             .collect(),
     ))
+}
+
+fn scheme(server: &ProxyEndpoint, model: &Model, item: &mut DraftItem) -> &'static str {
+    if !server.has("ssl") {
+        return match server.has_value("proto", "h2") {
+            true => "scheme: h2c\n",
+            false => "",
+        };
+    }
+    let is_public = !server.is_private() && node_at(model, &server.host).is_none();
+    if is_public && server.has_value("verify", "none") {
+        let reason = "HAProxy accepted any certificate; the site verifies a public server's, and needs `vars.haproxy.ca` for a self-signed one";
+        item.notes.insert(server.at.review(reason));
+    }
+    "scheme: https\n"
 }
 
 fn site_port(server: &ProxyEndpoint) -> Option<u16> {

@@ -24,6 +24,7 @@ use crate::report::effects::{self, Tense};
 use crate::report::failure::{explained_action, explanation, gate_name, headline, http_answer};
 use crate::report::message::{Level, Message, Step, Text};
 use crate::report::public::Public as _;
+use crate::report::traffic::unjudged;
 
 /// Characters of a regression in the first line.
 const LONGEST_REGRESSION: usize = 200;
@@ -125,7 +126,15 @@ fn describe_outcome(after: &PostMerge<'_>, limits: &CommentLimits) -> Message {
             let headline = opening(after, "Merged: no", "No").words(" node had to change.");
             behind(Message::new(Level::Fine, headline), skipped)
         }
-        Outcome::RolledOut { nodes, skipped } => behind(rolled_out(after, nodes, of), skipped),
+        Outcome::RolledOut {
+            nodes,
+            skipped,
+            uncounted,
+        } => {
+            let mut message = behind(rolled_out(after, nodes, of), skipped);
+            message.about.extend(unjudged(uncounted));
+            message
+        }
         Outcome::RolledBack { failure, kept, .. } => rolled_back(after, failure, kept, limits),
         Outcome::Overtaken { by, nodes, left } => overtaken(after, by, (nodes, left), of),
         Outcome::TakenBack { nodes: back, .. } if back.is_empty() => {

@@ -1,5 +1,7 @@
 //! Says how a roll ended: what the nodes hold, whether a site is down, and what a person must do.
 
+use std::collections::BTreeMap;
+
 use windlass_engine::acceptance::{entry_lines, reported};
 use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
 use windlass_engine::plan::Skipped;
@@ -16,6 +18,7 @@ use super::node_list::{MOST_NAMES, part_with_verb, with_verb};
 use super::refusal::{hinted, refusal};
 use super::rollback::{TakenCommit, await_deferred, not_returned};
 use super::site_health::SiteHealth;
+use super::traffic::unjudged;
 
 /// Lines of a service's log; the others are counted.
 const MOST_LINES: usize = 12;
@@ -45,10 +48,9 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
             let standing = of.standing(skipped, " already.");
             of.with_skipped(Text::from("Nothing to do: ").join(standing), skipped)
         }
-        Outcome::RolledOut { skipped, .. } => {
-            let standing = of.standing(skipped, ".");
-            of.with_skipped(Text::from("Rolled out: ").join(standing), skipped)
-        }
+        Outcome::RolledOut {
+            skipped, uncounted, ..
+        } => of.rolled_out(skipped, uncounted),
         Outcome::RolledBack { failure, kept, .. } if failure.is_cancelled() => {
             let held = Text::from("Stopped: ").join(held_before(kept, deferred, of.release()));
             of.with_next_roll(Message::new(Level::Attention, held), "Roll it out again:")
@@ -97,13 +99,7 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
     if matches!(outcome, Outcome::RolledBack { .. }) && !deferred.is_empty() {
         message.steps.push(await_deferred());
     }
-    if let Some(sites) = of.sites {
-        message.about.extend(sites.sentence());
-        if !sites.down.is_empty() {
-            message.level = Level::Trouble;
-        }
-    }
-    message
+    of.with_sites(message)
 }
 
 /// For a command that also ran deferred actions or membership steps, and so had something to do.
@@ -142,6 +138,23 @@ impl RollSubject<'_> {
             (all, away) => part_with_verb(all.saturating_sub(away), all, "runs", "run"),
         };
         Text::from(nodes + " ").join(self.release()).words(end)
+    }
+
+    fn rolled_out(&self, skipped: &[Skipped], uncounted: &BTreeMap<NodeName, String>) -> Message {
+        let headline = Text::from("Rolled out: ").join(self.standing(skipped, "."));
+        let mut message = self.with_skipped(headline, skipped);
+        message.about.extend(unjudged(uncounted));
+        message
+    }
+
+    fn with_sites(&self, mut message: Message) -> Message {
+        if let Some(sites) = self.sites {
+            message.about.extend(sites.sentence());
+            if !sites.down.is_empty() {
+                message.level = Level::Trouble;
+            }
+        }
+        message
     }
 
     fn with_skipped(&self, headline: Text, skipped: &[Skipped]) -> Message {

@@ -219,6 +219,11 @@ fn outcomes() -> Vec<Outcome> {
         Outcome::RolledOut {
             nodes: vec![vps1.clone()],
             skipped,
+            uncounted: [(
+                vps1.clone(),
+                "HAProxy's log did not reach the journal".into(),
+            )]
+            .into(),
         },
         Outcome::RolledBack {
             failure: failure("gates"),
@@ -380,13 +385,13 @@ fn steps_that_are_over_stay_and_what_is_waited_for_is_named() {
         for node in ["vps1", "vps2", "vps3"].map(node) {
             let done = node.clone();
             note(RollEvent::Begun { node, act });
-            note(RollEvent::Done { node: done, act });
+            note(RollEvent::done(done, act));
         }
     }
     let vps1 = || node("vps1");
     for act in [TurnAction::Drain, TurnAction::Activate] {
         note(RollEvent::Begun { node: vps1(), act });
-        note(RollEvent::Done { node: vps1(), act });
+        note(RollEvent::done(vps1(), act));
     }
     let act = TurnAction::Extend;
     note(RollEvent::Begun { node: vps1(), act });

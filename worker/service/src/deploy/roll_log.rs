@@ -119,6 +119,7 @@ fn log(plan: &Plan, event: &RollEvent) {
         RollEvent::Done {
             node,
             act: TurnAction::Confirm,
+            ..
         }
         | RollEvent::Learned {
             node,
@@ -127,6 +128,7 @@ fn log(plan: &Plan, event: &RollEvent) {
         RollEvent::Done {
             node,
             act: TurnAction::Rollback,
+            ..
         } => tracing::info!(%cluster, roll, %node, "node has its previous files again"),
         RollEvent::Learned {
             node,

@@ -102,10 +102,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
         // As late as possible without prolonging the soak: a service may take a while to listen.
         let delay = Duration::from_secs(hold.at_least.saturating_sub(1).into());
         let again = repeated(hold.clone());
-        let traffic = async {
-            let failure = Box::pin(self.executor.judge_traffic(&hold, &pending)).await;
-            failure.map(Box::new).map_or(Ok(()), Err)
-        };
+        let traffic = Box::pin(self.executor.judge_traffic(&hold, &pending));
         let gates = async {
             match self.executor.watch_gates(hold.clone()).await {
                 done @ RollEvent::Done { .. } => Ok((done, Instant::now())),
@@ -123,14 +120,18 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
             let lockout = Box::pin(self.executor.lockout(&scope.node, comparison)).await;
             lockout.map(Box::new).map_or(Ok(()), Err)
         };
-        match tokio::try_join!(gates, comparing, access, traffic) {
-            Ok((_, Some(failure), ..)) => failure,
-            Ok(((_, passed_at), None, ..)) if passed_at.elapsed() > STALE_AFTER => {
-                Box::pin(self.executor.watch_gates(again)).await
+        let (mut event, missed) = match tokio::try_join!(gates, comparing, access, traffic) {
+            Ok((_, Some(failure), ..)) => return failure,
+            Ok(((_, passed_at), None, (), missed)) if passed_at.elapsed() > STALE_AFTER => {
+                (Box::pin(self.executor.watch_gates(again)).await, missed)
             }
-            Ok(((done, _), None, ..)) => done,
-            Err(failed) => *failed,
+            Ok(((done, _), None, (), missed)) => (done, missed),
+            Err(failed) => return *failed,
+        };
+        if let RollEvent::Done { uncounted, .. } = &mut event {
+            *uncounted = missed;
         }
+        event
     }
 
     fn warn(&self, scope: &TurnScope, warning: &ComparisonWarning) {

@@ -137,7 +137,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         result: Result<(), NodeError>,
     ) -> RollEvent {
         let Err(error) = result else {
-            return RollEvent::Done { node, act };
+            return RollEvent::done(node, act);
         };
         let message = error.to_string();
         match error {
@@ -184,7 +184,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             let _ = release.to_mut().meta.set_extension(&roll);
         }
         match self.nodes.stage(&self.fence, token, &release, turn).await {
-            Ok(()) => RollEvent::Done { node, act },
+            Ok(()) => RollEvent::done(node, act),
             Err(error) => untouched(node, &error),
         }
     }
@@ -208,7 +208,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             let findings = findings.into_iter().map(on).collect();
             return RollEvent::Refused { node, findings };
         }
-        RollEvent::Done { node, act }
+        RollEvent::done(node, act)
     }
 
     /// Claims the node in order to ask it: the answer stays true, because the node then refuses all

@@ -72,7 +72,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 GateVerdict::Pending => {}
                 GateVerdict::Held => {
                     let Hold { node, act, .. } = evaluator.hold().clone();
-                    return RollEvent::Done { node, act };
+                    return RollEvent::done(node, act);
                 }
                 GateVerdict::Failed { index, seen } => {
                     return self.gate_failed(&evaluator, index, seen).await;
@@ -175,7 +175,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             node, act, gates, ..
         } = evaluator.hold().clone();
         let Some(watched) = gates.get(index) else {
-            return RollEvent::Done { node, act };
+            return RollEvent::done(node, act);
         };
         let component = &watched.gate.component;
         let log = match GateFailure::parse(&seen) {

@@ -6,7 +6,6 @@ use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep_until};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::Plan;
-use windlass_engine::regression::ComparisonWarning;
 use windlass_engine::roll::{Hold, RollEvent};
 use windlass_engine::traffic::{
     CountQuery, EdgeCount, GatedSite, SoakReading, SoakStep, TrafficGate, TrafficSoak, TurnNodes,
@@ -46,22 +45,25 @@ pub fn traffic_gate(
 struct Counting<'a, N, P> {
     executor: &'a StepExecutor<N, P>,
     gate: &'a TrafficGate,
-    turn: &'a NodeName,
     /// An edge that has failed is not waited for again.
     failed: BTreeSet<NodeName>,
+    /// Why an edge's counts were missing or too low.
+    uncounted: BTreeMap<NodeName, String>,
     /// How far each edge has counted, by its own clock.
     until: BTreeMap<NodeName, i64>,
 }
 
 impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
-    /// The turn's failure, if its visitors' requests show one. `pending`: the nodes that are not in
-    /// service with their new release yet.
+    /// Returns the edges whose requests were not all counted, or the turn's failure if the requests
+    /// show one. `pending`: the nodes that are not in service with their new release yet.
     pub(super) async fn judge_traffic(
         &self,
         hold: &Hold,
         pending: &BTreeSet<NodeName>,
-    ) -> Option<RollEvent> {
-        let gate = TrafficGate::of(&self.plan).filter(|_| hold.at_least > 0)?;
+    ) -> Result<BTreeMap<NodeName, String>, Box<RollEvent>> {
+        let Some(gate) = TrafficGate::of(&self.plan).filter(|_| hold.at_least > 0) else {
+            return Ok(BTreeMap::new());
+        };
         let began = Instant::now();
         let nodes = TurnNodes::new(&self.plan, &hold.node, pending);
         let deadline = self.plan.timing.healthy_deadline;
@@ -70,18 +72,20 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let mut counting = Counting {
             executor: self,
             gate: &gate,
-            turn: &hold.node,
             failed: BTreeSet::new(),
+            uncounted: BTreeMap::new(),
             until: BTreeMap::new(),
         };
         loop {
             match soak.next() {
-                SoakStep::Pass => return None,
+                SoakStep::Pass => return Ok(counting.uncounted),
                 SoakStep::Fail(found) => {
-                    let site = gate.sites.get(&found.site)?;
+                    let Some(site) = gate.sites.get(&found.site) else {
+                        return Ok(counting.uncounted);
+                    };
                     let error = self.last_error(&hold.node, site).await;
                     let error = site.stack.as_deref().zip(error.as_deref());
-                    return Some(soak_failure(&hold.node, &found, error));
+                    return Err(Box::new(soak_failure(&hold.node, &found, error)));
                 }
                 SoakStep::Baseline(sites) => {
                     let roll_age = self.clock.now().duration_since(self.roll_began).as_secs();
@@ -172,10 +176,15 @@ impl<N: NodeWriter, P> Counting<'_, N, P> {
         let mut counts = BTreeMap::new();
         for (edge, result) in join_all(calls).await {
             match result {
-                Ok(count) => drop(counts.insert(edge, count)),
+                Ok(count) => {
+                    if let Some(loss) = count.missing.first() {
+                        self.uncounted.insert(edge.clone(), loss.to_string());
+                    }
+                    counts.insert(edge, count);
+                }
                 Err(error) => {
-                    let warning = ComparisonWarning::NotCounted(edge.clone(), format!("{error:#}"));
-                    self.executor.observer.compared(self.turn, &warning);
+                    let why = format!("{error:#}").chars().take(LONGEST_ERROR).collect();
+                    self.uncounted.insert(edge.clone(), why);
                     self.failed.insert(edge);
                 }
             }

@@ -13,7 +13,7 @@ use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::traffic::{CountGaps, CountLoss, Resolution, SiteTraffic};
 use windlass_model::model::names::Label;
 use windlass_model::model::{DefinedExt as _, Model};
-use windlass_report::report::traffic::{SiteSummary, TrafficSummary};
+use windlass_report::report::traffic::{GapSummary, SiteSummary, TrafficSummary};
 
 use super::edges::CountingEdge;
 use super::view::StoredWatch;
@@ -92,12 +92,7 @@ pub async fn summary(
             break;
         }
     }
-    let mut gaps = CountGaps::default();
-    if let Some(store) = store
-        && let Some((_, watch)) = store.watch::<StoredWatch>().await?
-    {
-        gaps = watch.gaps;
-    }
+    let mut gaps = stored_gaps(store).await?;
     let edges = Vec::from_iter(CountingEdge::all(observed));
     ensure!(
         !(edges.is_empty() && counted.is_empty())
@@ -126,9 +121,7 @@ pub async fn summary(
         }
     }
     for (node, seen) in &observed.nodes {
-        let may_lack = counted
-            .get(node)
-            .map_or_else(|| store.is_none(), |until| *until < end);
+        let may_lack = counted.get(node).map_or(store.is_none(), |it| *it < end);
         if may_lack && let NodeObservation::Unreachable(why) | NodeObservation::Refused(why) = seen
         {
             unread.insert(node.clone(), why.clone());
@@ -138,17 +131,22 @@ pub async fn summary(
         let own = traffic.remove(&site).unwrap_or_default();
         SiteSummary::new(site, stack, &own)
     });
-    let mut summary = TrafficSummary {
+    let gaps = gaps.within(start..end).map(GapSummary::new);
+    Ok(TrafficSummary {
         since: Timestamp::from_second(start)?,
         until: Timestamp::from_second(end)?,
         sites: sites.collect(),
         unread,
-        gaps: Vec::new(),
+        gaps: gaps.collect::<Result<_, _>>()?,
+    })
+}
+
+async fn stored_gaps(store: Option<&TrafficStore>) -> Result<CountGaps, StoreError> {
+    let Some(store) = store else {
+        return Ok(CountGaps::default());
     };
-    for gap in gaps.within(start..end) {
-        summary.add_gap(gap)?;
-    }
-    Ok(summary)
+    let watch = store.watch::<StoredWatch>().await?;
+    Ok(watch.map(|(_, watch)| watch.gaps).unwrap_or_default())
 }
 
 #[derive(Default)]

@@ -138,7 +138,11 @@ mod tests {
             let (nodes, skipped) = (Vec::new(), Vec::new());
             let outcome = match sign {
                 "=" => Outcome::Unchanged { skipped },
-                "+" => Outcome::RolledOut { nodes, skipped },
+                "+" => Outcome::RolledOut {
+                    nodes,
+                    skipped,
+                    uncounted: [].into(),
+                },
                 "-" => Outcome::TakenBack {
                     nodes,
                     deferred: Vec::new(),

@@ -157,5 +157,5 @@ pub(super) fn do_it(
         }
         _ => {}
     }
-    RollEvent::Done { node, act }
+    RollEvent::done(node, act)
 }

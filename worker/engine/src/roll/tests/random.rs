@@ -233,7 +233,7 @@ impl Search {
         };
         if act.only_looks() {
             if choice < 200 {
-                return RollEvent::Done { node, act };
+                return RollEvent::done(node, act);
             }
             let other = self.state.confirmed.first().filter(|_| choice > 220);
             return failed(&node, act, other.cloned());

@@ -357,7 +357,7 @@ impl Net {
             let event = if breaks {
                 failed(&node, act, None)
             } else {
-                RollEvent::Done { node, act }
+                RollEvent::done(node, act)
             };
             return Ok((event, false));
         }

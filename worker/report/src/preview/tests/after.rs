@@ -62,6 +62,7 @@ fn outcomes() -> Vec<(&'static str, Outcome, bool)> {
             Outcome::RolledOut {
                 nodes: both(),
                 skipped: vec![],
+                uncounted: [].into(),
             },
             false,
         ),
@@ -70,6 +71,7 @@ fn outcomes() -> Vec<(&'static str, Outcome, bool)> {
             Outcome::RolledOut {
                 nodes: both(),
                 skipped: vec![skipped("home", "connection timed out")],
+                uncounted: [].into(),
             },
             false,
         ),
@@ -179,6 +181,7 @@ fn a_file_is_rolled_out_to_its_nodes() {
     let outcome = Outcome::RolledOut {
         nodes: vec![node("vps1"), node("vps2")],
         skipped: vec![],
+        uncounted: [].into(),
     };
     let after = merged(&reviewed, &outcome);
     assert_eq!(
@@ -217,6 +220,7 @@ fn what_is_not_as_reviewed_is_told_with_what_differs() {
     let rolled = Outcome::RolledOut {
         nodes: vec![node("vps1")],
         skipped: vec![],
+        uncounted: [].into(),
     };
     let commands = with_a_command(reviewed.clone());
     let cases = [

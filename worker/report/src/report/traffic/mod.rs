@@ -6,8 +6,9 @@ mod soak;
 mod summary;
 
 pub use incident::{TrafficAlert, Undo, uncounted};
+pub(crate) use soak::unjudged;
 pub use soak::{awaited, soak_failure};
-pub use summary::{RouteSummary, SiteSummary, TrafficFigures, TrafficSummary};
+pub use summary::{GapSummary, RouteSummary, SiteSummary, TrafficFigures, TrafficSummary};
 
 use windlass_engine::traffic::Tally;
 

@@ -1,6 +1,8 @@
 //! What a turn reports of its visitors' requests. A route has only plain characters, so it can stand
 //! in the stored message.
 
+use std::collections::BTreeMap;
+
 use windlass_engine::regression::Regression;
 use windlass_engine::roll::{RollEvent, TurnAction};
 use windlass_engine::traffic::{FailingRoute, Suspicion};
@@ -9,11 +11,22 @@ use windlass_model::reason::ExplainedFailure;
 
 use super::failed_of;
 use super::route::requests_for;
+use crate::report::message::Text;
+use crate::report::node_list::MOST_NAMES;
 
 /// "23 of 23 requests for POST /orders/* of shop failed".
 fn failures(found: &FailingRoute) -> String {
     let requests = requests_for(&found.scope, &found.worst, found.site.as_str());
     format!("{} {} failed", failed_of(found.after), requests.plain())
+}
+
+/// One sentence for each edge whose requests the soaks have missed.
+pub(crate) fn unjudged(uncounted: &BTreeMap<NodeName, String>) -> impl Iterator<Item = Text> {
+    uncounted.iter().take(MOST_NAMES).map(|(edge, why)| {
+        let words =
+            format!("Requests at {edge} are missing, so their failures could not stop this roll: ");
+        Text::from(words).join(Text::told(why)).ended()
+    })
 }
 
 /// Why a soak takes longer.

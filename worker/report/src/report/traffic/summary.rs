@@ -159,17 +159,18 @@ impl SiteSummary {
     }
 }
 
-impl TrafficSummary {
-    pub fn add_gap(&mut self, gap: CountGap) -> Result<(), jiff::Error> {
-        self.gaps.push(GapSummary {
+impl GapSummary {
+    pub fn new(gap: CountGap) -> Result<Self, jiff::Error> {
+        Ok(Self {
             edge: gap.edge,
             since: Timestamp::from_second(gap.period.start)?,
             until: Timestamp::from_second(gap.period.end)?,
             reason: gap.loss,
-        });
-        Ok(())
+        })
     }
+}
 
+impl TrafficSummary {
     pub fn is_complete(&self) -> bool {
         self.unread.is_empty() && self.gaps.is_empty()
     }

@@ -246,6 +246,7 @@ async fn who_has_a_merge_rolled_or_types_too_late_hears_of_it_at_once() {
     let rolled = Outcome::RolledOut {
         nodes: vec!["one".parse().unwrap()],
         skipped: vec![],
+        uncounted: [].into(),
     };
     place.ended(Digest::of(b"reviewed"), rolled).await;
     place.wake(None).await;

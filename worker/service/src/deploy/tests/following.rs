@@ -19,6 +19,7 @@ fn rolled() -> Outcome {
     Outcome::RolledOut {
         nodes: vec!["one".parse().unwrap()],
         skipped: vec![],
+        uncounted: [].into(),
     }
 }
 

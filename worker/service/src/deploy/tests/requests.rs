@@ -308,6 +308,7 @@ async fn a_merge_that_is_held_says_who_holds_it_until_it_is_released() {
     let rolled = Outcome::RolledOut {
         nodes: vec!["one".parse().unwrap()],
         skipped: vec![],
+        uncounted: [].into(),
     };
     place.ended(reviewed, rolled).await;
     place.wake(None).await;
@@ -347,6 +348,7 @@ async fn what_is_not_as_reviewed_is_shown_and_released_as_it_was_shown() {
     let rolled = Outcome::RolledOut {
         nodes: vec!["one".parse().unwrap()],
         skipped: vec![],
+        uncounted: [].into(),
     };
     place.ended(new, rolled).await;
     place.wake(None).await;
