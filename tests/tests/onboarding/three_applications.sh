@@ -14,10 +14,11 @@ on() { ssh -o StrictHostKeyChecking=accept-new "root@$1" "$2"; }
 edge=0
 
 start_hub() {
+    local redis='{"Entrypoint": ["sh", "-c", "exec \"$@\" --protected-mode no", "-"], "User": "redis", "WorkingDir": "/data"}'
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=Hub -addext "subjectAltName=IP:$hub" \
         -keyout hub.key -out hub.pem 2>/dev/null
     "$lab/images/hub.py" "$hub" 5000 hub.pem hub.key django:1 django.tar '{}' node:18 node.tar '{}' \
-        redis:7 redis.tar '{"Cmd": ["redis-server", "/etc/redis.conf"], "User": "redis"}' >hub.log 2>&1 &
+        redis:7 redis.tar "$redis" >hub.log 2>&1 &
     for node in "${nodes[@]}"; do on "$node" 'cat >/etc/ssl/certs/hub.pem' <hub.pem; done
 }
 
@@ -40,7 +41,7 @@ publish_sources() {
 add() {
     windlass init cluster --domain example.org --no-https --accept-host-key "${nodes[@]/#/--node=root@}"
     cd cluster
-    windlass app add ../board/compose.prod.yaml --host board.example.org | has 'proxy removed.*PostgreSQL.*web starts first'
+    windlass app add ../board/compose.prod.yaml --host board.example.org | has 'proxy removed.*PostgreSQL.*redis gets the volume.*web starts first'
     windlass app add https://git.example.org/links --host links.example.org -e TITLE=Links | has '4100 of web.*/healthz'
     windlass app add ../diary --host diary.example.org --node vps2 | has '/home/app/data \(SQLite\).*Each release interrupts web'
     windlass app add ../ledger --host ledger.example.org | has CABLE_DATABASE_URL

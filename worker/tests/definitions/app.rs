@@ -51,6 +51,16 @@ fn a_commit_reaches_the_remote_exactly() {
 }
 
 #[test]
+fn only_what_the_owner_meant_is_released() {
+    run("withheld");
+}
+
+#[test]
+fn an_application_that_would_lose_data_or_show_secrets_is_corrected() {
+    run("unsafe");
+}
+
+#[test]
 fn a_worker_follows_branches_and_tags() {
     run("follow");
 }

@@ -152,7 +152,7 @@ source_folder() {
     commit shop
     release ./shop
     said already
-    mv shop/{old,new}.js
+    git -C shop mv {old,new}.js
     release ./shop
     files compose.yaml app/{Dockerfile,.dockerignore,.gitignore,new.js,'pages/[id] é.js'}
     refused 'built from a folder' release v2

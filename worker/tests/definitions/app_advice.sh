@@ -101,7 +101,7 @@ advice_about_sqlite() {
     again
     echo "new Database('./notes.db')" >shop/db.js
     commit shop
-    add shop
+    add shop --database none
     obey 'among the code' 's|FOLDER|/app/data|'
     gets web '"target":"/app/data"'
 }
@@ -111,13 +111,13 @@ advice_about_variables() {
     echo 'connect(process.env.STORE)' >shop/server.js
     put shop/compose.yaml <<'END'
 services:
-  web: { build: ., environment: [DEBUG=true, SMTP_HOST=mailpit] }
+  web: { build: ., environment: [SMTP_DEBUG=true, SMTP_HOST=mailpit] }
   rows: { image: "postgres:17", environment: ["POSTGRES_PASSWORD=${PASSWORD}"], volumes: ["rows:/var/lib/postgresql/data"] }
 volumes: { rows: }
 END
     add shop
     HASH_SALT=hunter obey 'empty value for HASH_SALT' 's/VALUE/mail.shop.net/'
-    gets web '"DEBUG":"false".*"SMTP_HOST":"mail.shop.net"'
+    gets web '"SMTP_DEBUG":"false".*"SMTP_HOST":"mail.shop.net"'
     has_value web HASH_SALT hunter
     obey 'Nothing tells web how to reach rows' 's/NAME=VALUE/STORE=rows/'
     gets web '"STORE":"rows"'

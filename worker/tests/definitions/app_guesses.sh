@@ -80,8 +80,7 @@ guess_rails() {
     sed -i s/storage/db/ shop/config/database.yml
     put shop/db/schema.rb
     add shop
-    said 'SQLite database among the code in /rails/db'
-    lacks volumes
+    compose 'DATABASE_URL: "sqlite3:///data/production.sqlite3"' data:/data
     again
     add shop --no-guess
     said 'web has no volume'

@@ -252,9 +252,9 @@ platform_names_what_its_files_leave_open() {
     echo '{ "env": { "LOAD_SAMPLES": "true", "TITLE": "Review" } }' >shop/app.json
     commit shop
     add shop
-    compose '-Q migrate' price-watch.py LOAD_SAMPLES
+    compose '-Q migrate' 'API_TOKEN=${shop_prices_password} python price-watch.py' LOAD_SAMPLES
     lacks tables.py
-    for text in 'process prices will always run' 'A command in Procfile has a password' 'reads REDISCLOUD_URL' 'uses nltk.txt'; do said "$text"; done
+    for text in 'process prices will always run' 'reads REDISCLOUD_URL' 'uses nltk.txt'; do said "$text"; done
     unsaid 'process moves will'
     again
     echo '{ "TITLE": "Shop", "DOKKU_PROXY_PORT": "80" }' >dokku.json

@@ -23,6 +23,7 @@ stored_bytes_modes_and_links() {
     has_tree origin "$first"
 
     echo draft >shop/notes
+    git -C shop add notes
     release ./shop
     said 'with uncommitted edits: notes'
     [ "$(git -C cluster ls-tree --name-only "$(trees)" | xargs)" = 'Dockerfile film notes start uploads' ]
@@ -85,7 +86,7 @@ stored_folders_of_one_repository() {
     commit shop
     commit other
     add shop
-    said 'unless .dockerignore lists them: api/live.vars'
+    said 'may hold credentials: api/live.vars'
     files compose.yaml api/live.vars parent/other/Dockerfile
     echo live.vars >>shop/api/.dockerignore
     commit shop
@@ -111,6 +112,7 @@ stored_after_a_copy() {
     commit shop
     printf 'a\r\n' >shop/page
     ln -s /nowhere shop/link
+    git -C shop add page link
     add shop
     said 'copied, because they have uncommitted edits'
     said 'cannot keep: link'
@@ -178,6 +180,7 @@ stored_releases_are_bounded() {
     published_shop
     first=$(trees) first_commit=$(git -C cluster rev-parse HEAD)
     echo draft >shop/notes
+    git -C shop add notes
     release ./shop --push
     draft_commit=$(git -C cluster rev-parse HEAD)
     commit shop
@@ -249,6 +252,7 @@ stored_credentials_are_purged_for_good() {
     published_shop
     clean=$(trees)
     echo API_TOKEN=hunter2hunter2 >shop/.env
+    echo '/.env windlass-public' >shop/.gitattributes
     commit shop
     cp "$root/worker/tests/definitions/push_sources-0.5.0.sh" old-hook
     release main
@@ -284,20 +288,26 @@ stored_credentials_are_purged_for_good() {
     has_tree origin "$clean"
 }
 
-follow_no_new_credentials() {
+follow_no_credentials() {
     dockerfile shop
-    echo API_TOKEN=accepted1accepted1 >shop/.env.test
+    echo TITLE=Shop >shop/.env
+    echo MAILER=hunter >shop/live
+    echo 'services: { web: { build: ., env_file: live } }' >shop/compose.yaml
     commit shop
-    add "file://$PWD/shop" --follow
+    add "file://$PWD/shop" --follow --file compose.yaml
     publish_cluster
     start_worker one
-    echo API_TOKEN=hunter2hunter2 >shop/.env
-    commit shop
-    eventually alerts 'commit of shop may contain credentials'
-    releases 0
-    echo .env >shop/.dockerignore
+    echo API_TOKEN=hunter1hunter1 >shop/.env.test
+    touch shop/new
     commit shop
     eventually releases 1
+    echo API_TOKEN=hunter2hunter2 >>shop/.env
+    commit shop
+    eventually alerts 'commit of shop may contain credentials'
+    releases 1
+    echo .env >shop/.dockerignore
+    commit shop
+    eventually releases 2
     cat one.log last >>printed
 }
 

@@ -1,6 +1,7 @@
 //! Searches names and texts of an application.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -14,6 +15,12 @@ pub(crate) fn has_word(words: &str, text: &str) -> bool {
             .split_whitespace()
             .any(|word| word.eq_ignore_ascii_case(run))
     })
+}
+
+/// Whether it has a long run of characters that is no word.
+pub(crate) fn has_token(value: &str) -> bool {
+    let mut runs = value.split(|c: char| !c.is_ascii_alphanumeric());
+    runs.any(|run| run.len() >= 24 || run.len() >= 12 && run.contains(char::is_numeric))
 }
 
 /// `^` and `$` match at each line, and classes such as `\w` have only ASCII.
@@ -52,4 +59,14 @@ pub(crate) fn find_all(pattern: &str, text: &str, template: &str) -> Vec<String>
 /// The first group of the first match.
 pub(crate) fn find(pattern: &str, text: &str) -> Option<String> {
     find_all(pattern, text, "$1").into_iter().next()
+}
+
+/// The place of the first group of each match.
+pub(crate) fn ranges(pattern: &str, text: &str) -> Vec<Range<usize>> {
+    let regex = compiled(pattern);
+    let matches = regex
+        .iter()
+        .flat_map(|regex| regex.captures_iter(text.as_bytes()));
+    let places = matches.filter_map(|groups| Some(groups.get(1)?.range()));
+    places.filter(|it| text.get(it.clone()).is_some()).collect()
 }

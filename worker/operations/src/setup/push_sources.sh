@@ -32,7 +32,7 @@ named() {
 # The unpushed commits that change a stack's sources; the options limit them.
 releases() { git log --no-show-signature --format=%H "$@" $tips --not "--remotes=$remote" -- "$stacks"; }
 
-# A revert may return to them. One with credentials was probably replaced for that reason.
+# A revert may return to them. A checkout may still have unpushed ones with credentials, which 0.7.0 listed in this file.
 replaced_before_the_push() {
     for tree in $superseded; do
         grep -qs "$tree" "$(git rev-parse --git-common-dir)/windlass-exposed" || echo "$tree"

@@ -1,13 +1,11 @@
 //! Makes stored sources travel with `git push`, which by itself sends only the cluster's branch.
 
-use std::fs::{self, File, Permissions};
-use std::io::Write as _;
+use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Result, ensure};
-use git2::{Oid, Repository};
 use windlass_model::model::compose_syntax::STORED_TREE;
 use windlass_report::report::message::Step;
 use windlass_service::daemon::app_follow::rule;
@@ -45,13 +43,6 @@ pub(crate) fn install_hook(repo: &Path, remote: &str) -> Result<Option<Step>> {
     let command = format!("sh {} {remote}", quoted(&format!("{common}/{NAME}")));
     let is_installed = fs::read_to_string(hook).is_ok_and(|text| text.contains(NAME));
     Ok((has_sources && !is_installed).then(|| step.command(command)))
-}
-
-/// Notes a tree that may hold credentials. A push leaves it out if a later release has replaced it.
-pub(crate) fn mark_exposed(repository: &Repository, tree: Oid) -> Result<()> {
-    let path = repository.commondir().join("windlass-exposed");
-    let mut file = File::options().create(true).append(true).open(path)?;
-    Ok(writeln!(file, "{tree}")?)
 }
 
 /// Pushes the sources that HEAD names.

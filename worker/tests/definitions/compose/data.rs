@@ -64,6 +64,26 @@ fn clients_and_caches_need_no_data_folder() {
     assert_eq!(findings(&database("redis:7", "", "")), "");
 }
 
+#[test]
+fn redis_beside_a_background_worker_needs_a_volume() {
+    let beside = |other: &str, mounts: &str, keys: &str| {
+        let text = compose("valkey/valkey:8", mounts, keys);
+        shop(&text.replace("\nvolumes:", &format!("\n  {other}\nvolumes:")))
+    };
+    for worker in [
+        "worker: { image: 'a:1' }",
+        "mail: { image: 'a:1', command: bundle exec sidekiq }",
+        "mail: { image: 'a:1' }\n  web: { image: 'a:1', ports: ['9001:80'] }",
+    ] {
+        let advice = "--service db --volume db-data:/data";
+        assert_only(&beside(worker, "", ""), "warning WL187", advice);
+        assert_eq!(findings(&beside(worker, "'v:/data'", "")), "");
+        let cache = r#"command: valkey-server --save """#;
+        assert_eq!(findings(&beside(worker, "", cache)), "");
+    }
+    assert_eq!(findings(&beside("search: { image: 'b:1' }", "", "")), "");
+}
+
 /// Image, mounts, other keys; the finding's line, and the target that it advises.
 #[rustfmt::skip]
 const LOSSES: &[[&str; 5]] = &[

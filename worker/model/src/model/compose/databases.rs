@@ -20,6 +20,9 @@ use crate::finding::{Finding, Findings};
 const WRAPPERS: &str = "sh bash ash exec env tini gosu su-exec docker-entrypoint.sh";
 /// Parts of a mount's target which show that it is not meant for the data.
 const OTHER_PURPOSES: &str = "/etc/ /run /tmp archive backup cert conf dump export import init log plugin script snapshot sock ssl -files";
+/// Parts of a name or command that show a background worker.
+const WORKER_WORDS: &str =
+    "bull celery consumer dramatiq horizon huey jobs queue resque sidekiq worker";
 
 pub(super) fn servers(services: &BTreeMap<String, Service>) -> BTreeMap<String, DatabaseServer> {
     let found = services
@@ -148,6 +151,50 @@ fn data_place(service: &Service, server: &DatabaseServer) -> Option<String> {
     Some(source + server.data.strip_prefix(&mount.target)?)
 }
 
+impl Stack {
+    /// The Redis servers beside a background worker that lose their data at each restart, each
+    /// with the folder that needs a volume.
+    pub fn unkept_queues(&self) -> Vec<(&str, &str)> {
+        let unkept = self.databases().filter(|(service, server)| {
+            self.is_queue(service, server)
+                && data_mount(service, server).is_none_or(|mount| !mount.keeps_writes())
+        });
+        Vec::from_iter(unkept.map(|(service, server)| (service.name.as_str(), server.folder())))
+    }
+
+    /// A server that saves no snapshots, or has its files in memory, is meant as a cache.
+    fn is_queue(&self, service: &Service, server: &DatabaseServer) -> bool {
+        let line = command_line(service).replace(['"', '\''], "");
+        let saves_nothing = line.contains("--save  ") || line.ends_with("--save ");
+        let is_in_memory = data_mount(service, server)
+            .is_some_and(|mount| matches!(mount.storage, Storage::Tmpfs { .. }));
+        server.engine == DatabaseEngine::Redis
+            && !saves_nothing
+            && !is_in_memory
+            && self.services.values().any(|other| self.is_worker(other))
+    }
+
+    fn is_worker(&self, service: &Service) -> bool {
+        let text = format!("{} {}", service.name, command_line(service));
+        let mut others = self.services.values();
+        let runs_the_application =
+            others.any(|it| it.kind == ServiceKind::Published && it.image == service.image);
+        service.kind == ServiceKind::Internal
+            && !self.servers.contains_key(service.name.as_str())
+            && (runs_the_application || WORKER_WORDS.split(' ').any(|word| text.contains(word)))
+    }
+}
+
+impl DatabaseServer {
+    /// Where a volume keeps its data.
+    fn folder(&self) -> &str {
+        match is_within(&self.data, self.layout.mount) {
+            true => self.layout.mount,
+            false => &self.data,
+        }
+    }
+}
+
 pub(super) fn check(reader: &mut StackReader<'_>, stack: &Stack) {
     for (service, server) in stack.databases() {
         check_password(reader, service);
@@ -155,7 +202,7 @@ pub(super) fn check(reader: &mut StackReader<'_>, stack: &Stack) {
             continue;
         }
         match data_mount(service, server).filter(|mount| mount.keeps_writes()) {
-            None => report_loss(reader, service, server),
+            None => report_loss(reader, service, server, stack.is_queue(service, server)),
             Some(mount) if matches!(mount.storage, Storage::Shared { .. }) => {
                 let message = format!(
                     "the database `{}` is on GlusterFS, which can corrupt it",
@@ -229,7 +276,12 @@ fn move_advice(stack: &str, service: &Service, mount: &Mount, folder: &str) -> S
     }
 }
 
-fn report_loss(reader: &mut StackReader<'_>, service: &Service, server: &DatabaseServer) {
+fn report_loss(
+    reader: &mut StackReader<'_>,
+    service: &Service,
+    server: &DatabaseServer,
+    is_queue: bool,
+) {
     let misplaced = service.mounts.iter().find(|mount| {
         mount.keeps_writes()
             && !OTHER_PURPOSES
@@ -237,16 +289,12 @@ fn report_loss(reader: &mut StackReader<'_>, service: &Service, server: &Databas
                 .any(|part| mount.target.contains(part))
     });
     let is_cache = server.engine == DatabaseEngine::Redis
+        && !is_queue
         && !command_line(service).contains("--appendonly yes");
     if is_cache && misplaced.is_none() {
         return;
     }
-    let (name, usual) = (&service.name, server.layout.mount);
-    let folder = short(if is_within(&server.data, usual) {
-        usual
-    } else {
-        &server.data
-    });
+    let (name, folder) = (&service.name, short(server.folder()));
     let entry = format!("`{name}-data:{folder}`");
     let declaration = format!(
         "`{name}-data: {{ x-node: {} }}` to the top-level `volumes`",
@@ -272,7 +320,12 @@ fn report_loss(reader: &mut StackReader<'_>, service: &Service, server: &Databas
     let message = format!(
         "the database `{name}` has no lasting, writable volume at {folder}, so it loses its data whenever it restarts"
     );
-    let hint = format!("{edit}; if the database is deployed, dump it first");
+    let hint = match is_queue {
+        true => format!(
+            "{edit}, or each restart loses the background workers' jobs; if it is only a cache, give it the option `--save \"\"`"
+        ),
+        false => format!("{edit}; if the database is deployed, dump it first"),
+    };
     reader.warn(codes::STACK_PLACEMENT, at, &message, &hint);
 }
 

@@ -1,6 +1,7 @@
 //! One file or folder for each command, and what they share.
 
 pub mod add;
+mod debug_mode;
 pub(super) mod delivery;
 pub mod env;
 mod former_secrets;

@@ -1,8 +1,8 @@
 //! A Compose file that is being edited. A value is replaced where it is written, so an anchor keeps
 //! serving all its aliases.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use windlass_model::collect::prefer;
@@ -16,6 +16,7 @@ use crate::setup::yaml_edit::scalar;
 
 /// The keys of `x-source` that name the released commit.
 pub(crate) const RELEASE_KEYS: [&str; 3] = ["commit", "subject", "time"];
+const ENCRYPTED_KEY: &str = "encrypted";
 
 /// An entry of `env_file`.
 pub(crate) struct EnvFileEntry {
@@ -101,11 +102,24 @@ impl ComposeFile {
         let Some(value) = value else {
             return self.edit(|text| yaml_edit::remove_key(text, &["x-source"], key));
         };
-        // The loader searches the file's text for `!reset`, and the pre-push hook for `tree://`.
-        let written = scalar(&literal(value))
-            .replace('!', r"\x21")
-            .replace("://", r"\x3a//");
-        self.edit(|text| yaml_edit::set(text, &["x-source", key], &written))
+        self.edit(|text| yaml_edit::set(text, &["x-source", key], &inert(value)))
+    }
+
+    /// The files below `root` that the stack has as secrets, so that its stored sources must not.
+    pub(crate) fn encrypted_files(&self, root: &Path) -> Vec<PathBuf> {
+        let source = self.tree.get("x-source").into_iter();
+        let listed = source.flat_map(|source| items(source, ENCRYPTED_KEY));
+        Vec::from_iter(listed.filter_map(|item| Some(root.join(self.value(item)?))))
+    }
+
+    pub(crate) fn add_encrypted_files(&mut self, paths: &BTreeSet<String>) -> Result<()> {
+        let known = self.encrypted_files(Path::new("")).into_iter();
+        let known = BTreeSet::from_iter(known.map(|path| path.display().to_string()));
+        if paths.is_subset(&known) {
+            return Ok(());
+        }
+        let all = list(known.union(paths).map(|path| inert(path)));
+        self.edit(|text| yaml_edit::set(text, &["x-source", ENCRYPTED_KEY], &all))
     }
 
     /// The keys that the services of a generated file share.
@@ -320,6 +334,14 @@ impl ComposeFile {
         }
         Ok(())
     }
+}
+
+/// A text in YAML that means nothing else: the loader searches the file for `!reset`, and the
+/// pre-push hook for `tree://`.
+fn inert(text: &str) -> String {
+    scalar(&literal(text))
+        .replace('!', r"\x21")
+        .replace("://", r"\x3a//")
 }
 
 fn tree_of(path: &str, text: &str) -> Result<Written> {

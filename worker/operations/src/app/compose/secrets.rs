@@ -13,7 +13,8 @@ use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
 
 use super::env_file::EnvFile;
-use crate::app::words::{find, has_word, is_match};
+use super::passwords;
+use crate::app::words::{find, has_token, has_word, is_match};
 
 /// The last words of the names of harmless variables.
 const HARMLESS: &str = "ADAPTER ADDRESS BACKEND BUCKET CHANNEL CLIENT CONCURRENCY CONNECTION CURRENCY DATABASE DB DEBUG DIR \
@@ -166,6 +167,7 @@ pub(crate) fn shown(name: &str, value: &str) -> String {
         .fold(value.to_owned(), |rest, used| rest.replace(used, ""));
     let may_be_secret = is_secret(name, &rest)
         || is_confidential_line(&format!("{name}={rest}"))
+        || !passwords::in_command(&rest).is_empty()
         || is_match(r#"[ "]-p\w|redis-cli.* -a"#, &rest);
     match (may_be_secret && !rest.is_empty(), used.is_empty()) {
         (false, _) => value.to_owned(),
@@ -198,12 +200,6 @@ fn has_login(value: &str) -> bool {
     let login = url.and_then(|(_, rest)| rest.split('/').next()?.split_once('@'));
     settings.any(|(name, text)| is_password(name, text))
         || login.is_some_and(|(user, _)| has_token(user))
-}
-
-/// Whether it has a long run of characters that is no word.
-pub(crate) fn has_token(value: &str) -> bool {
-    let mut runs = value.split(|c: char| !c.is_ascii_alphanumeric());
-    runs.any(|run| run.len() >= 24 || run.len() >= 12 && run.contains(char::is_numeric))
 }
 
 /// A password that was commented out may still be valid.

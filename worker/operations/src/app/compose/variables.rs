@@ -10,9 +10,9 @@ use windlass_report::report::message::Text;
 use super::document::{self, pairs};
 use super::env_file::EnvFile;
 use super::file::{ComposeFile, EnvironmentEntry, leaves, literal};
-use super::secrets::{FOR_BROWSERS, StackSecrets, has_token, is_secret};
+use super::secrets::{FOR_BROWSERS, StackSecrets, is_secret};
 use crate::app::options::VariableOptions;
-use crate::app::words::{find_all, is_match};
+use crate::app::words::{find_all, has_token, has_word, is_match};
 
 /// Values in Compose's syntax. `None` removes the variable.
 pub(crate) type Assignments<'a> = BTreeMap<&'a str, Option<&'a str>>;
@@ -77,6 +77,24 @@ fn written(
 /// Whether the value has a random part, a login in a web address, or the prefix of a secret key.
 fn is_credential(value: &str) -> bool {
     has_token(value) || is_match(r"https?://[^/@\s]+@|\A[rs]k[_-]\w+[_-]", value)
+}
+
+/// The value that switches it off, if the variable switches on the debug mode of a whole application.
+/// The name of the `stack` may begin such a name, as in `SHOP_DEBUG`.
+pub(crate) fn without_debug(name: &str, value: &str, stack: &str) -> Option<&'static str> {
+    let prefix = name.strip_suffix("DEBUG")?;
+    let prefixes = format!("APP DJANGO FLASK WORDPRESS WP {}", stack.replace('-', " "));
+    let mut words = prefix.split_terminator('_');
+    let off = match value {
+        "1" => "0",
+        "True" => "False",
+        "on" => "off",
+        "yes" => "no",
+        "true" | "TRUE" => "false",
+        _ => return None,
+    };
+    let is_whole = prefix.is_empty() || prefix.ends_with('_');
+    (is_whole && words.all(|word| has_word(&prefixes, word))).then_some(off)
 }
 
 pub(crate) fn assign(

@@ -7,6 +7,7 @@ mod draft;
 pub(super) mod migration;
 mod placement;
 mod ports;
+pub(super) mod queues;
 mod renaming;
 mod servers;
 pub(super) mod sibling;
@@ -18,6 +19,7 @@ mod volumes;
 use anyhow::Result;
 
 use crate::BuiltInFiles;
+use crate::app::compose::{commands, document};
 pub(super) use database::components;
 pub(super) use draft::{Difference, StackDraft};
 pub(super) use placement::place;
@@ -30,6 +32,9 @@ pub(super) fn apply(
     files: &BuiltInFiles,
     difference: &Difference<'_>,
 ) -> Result<()> {
+    let before = difference
+        .existing
+        .map(|_| document::data(&draft.compose.tree));
     variables::derive(draft, difference)?;
     volumes::derive(draft, difference)?;
     // The job copies the application's service, so it follows what changes that.
@@ -43,5 +48,12 @@ pub(super) fn apply(
         None => {}
     }
     site::require_password(draft, difference)?;
+    // Only once the site has its port can a worker be told from the service that answers visitors.
+    queues::derive(draft, difference)?;
+    commands::seal(
+        &mut draft.compose,
+        &before.unwrap_or_default(),
+        &mut draft.secrets,
+    )?;
     draft.save()
 }

@@ -45,6 +45,7 @@ pub(super) fn run<'a>(
     import.copy.storage = SourceStorage::of(session.repo(), &with_stacks);
     import.copy.exclude(session.repo());
     import.copy.root.clone_from(&source.root);
+    import.copy.confined_to = source.remote.as_ref().map(|_| source.root.clone());
     import.notes.extend(unused_files(source, proposal));
     let mut compose = match &source.recipe {
         AppRecipe::Compose(file) => compose::import(&mut import, source, file, project)?,

@@ -14,7 +14,8 @@ use crate::app::compose::variables;
 use crate::app::options::{AddOptions, GeneratedVariable};
 use crate::app::proposal::AppProposal;
 use crate::app::source::copy::FolderCopy;
-use crate::app::source::folder::is_credential;
+use crate::app::source::folder::listed;
+use crate::app::source::sensitive::is_credential;
 use crate::app::words::is_match;
 
 /// The names for which `--secret` is meant to fetch the sources.
@@ -140,7 +141,7 @@ impl<'a> StackImport<'a> {
             && let Ok(within) = file.canonicalize()?.strip_prefix(dir.canonicalize()?)
         {
             ensure!(
-                is_credential(within, &[]),
+                is_credential(within, &[]) || listed(dir)?.iter().all(|it| Path::new(it) != within),
                 "a later release would copy {} with the sources: end its name with .env, or move it elsewhere",
                 file.display()
             );

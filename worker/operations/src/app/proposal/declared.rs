@@ -15,7 +15,7 @@ use super::project_service::ProjectService;
 use super::variables::{ValueOrigin, ValueReview};
 use super::{AppProject, AppProposal, ClusterTraits, database, migration, services, settings};
 use crate::app::compose::file::literal;
-use crate::app::compose::secrets::{FOR_BROWSERS, is_secret, shown};
+use crate::app::compose::secrets::{FOR_BROWSERS, shown};
 use crate::app::description::DescribedRedis;
 use crate::app::options::{AppRedis, DatabaseOption};
 use crate::app::platform::export::{self, Variables};
@@ -191,18 +191,6 @@ pub(super) fn warn_of_gaps(
     for name in declaration.doubtful_workers() {
         let words = "The process {} will always run, and restart when it ends. If it is only run manually, delete its service from the stack before you push.";
         proposal.warn(words, [name]);
-    }
-    let commands = declaration.web.iter().chain(&declaration.release);
-    let workers = declaration.processes.values();
-    let commands = (commands.map(|it| (it.file, &it.value)))
-        .chain(workers.map(|it| (it.file, &it.value.command)));
-    let open = commands.filter(|(_, line)| {
-        let mut words = line.split_whitespace();
-        words.any(|word| !word.contains('$') && is_secret("", word))
-    });
-    for file in BTreeSet::from_iter(open.map(|(file, _)| file)) {
-        let words = "A command in {} has a password, which the stack now has unencrypted. Before you push, move it into a variable, and add the application again with --secret.";
-        proposal.warn(words, [file]);
     }
     for warning in source.written.iter().flat_map(|it| &it.warnings) {
         proposal.warnings.push(warning.clone());

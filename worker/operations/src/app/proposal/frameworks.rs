@@ -53,6 +53,8 @@ pub(super) enum Topic {
     Sqlite,
     /// An assignment that puts that file into `{folder}`.
     SqliteVariable,
+    /// The same, but only for a file that would otherwise lie among the code.
+    SqliteFallback,
     /// A folder. `{package}` is the top folder of the file that tells of it, and `{base}` its `BASE_DIR`.
     Uploads,
     /// A variable that gets a random value.

@@ -32,7 +32,7 @@ pub(super) fn propose(
     proposal: &mut AppProposal,
 ) {
     if let Some(line) = proposal.options.settings.migrate.clone() {
-        let value = if line.contains('=') {
+        let value = if line.contains('=') || shown("", &line) != line {
             "as given"
         } else {
             &line

@@ -211,7 +211,7 @@ pub(crate) fn resolve(
 }
 
 /// A word of the command line. The shell is to take a password from its own variable.
-fn without_secret(word: &str) -> String {
+pub(super) fn without_secret(word: &str) -> String {
     let assignment = word
         .strip_prefix("--env=")
         .or_else(|| word.strip_prefix("-e"))

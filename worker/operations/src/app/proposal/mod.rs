@@ -5,17 +5,20 @@ mod database;
 mod declared;
 mod doubts;
 mod exported;
+mod exposure;
 pub(crate) mod frameworks;
 mod further_sites;
 mod given_secrets;
 mod health;
 mod left_behind;
+mod lost_database;
 mod migration;
 pub(crate) mod missing;
 mod mounts;
 mod project;
 mod project_service;
 mod proposed;
+mod refusal;
 mod services;
 mod settings;
 mod site_port;
@@ -71,12 +74,8 @@ pub(super) fn make(
     declared::name_servers(&servers, proposal);
     let has_sqlite = storage::propose(&project, &application, server, proposal);
     let is_empty = has_sqlite || server == ProposedDatabase::Empty;
-    match source
-        .declaration
-        .release
-        .as_ref()
-        .filter(|_| proposal.app.migration.is_none())
-    {
+    let release = source.declaration.release.as_ref();
+    match release.filter(|_| proposal.app.migration.is_none()) {
         Some(release) => migration::take_declared(release, &application, proposal),
         None => migration::propose(&project, &application, is_empty, proposal),
     }
@@ -90,14 +89,14 @@ pub(super) fn make(
     left_behind::report(source, &project, &application, proposal);
     let of_variables = doubts::warnings(&proposal.doubts, |name| proposal.target_for(name));
     proposal.warnings.extend(of_variables);
-    health::propose(
-        source.declaration.health.as_ref(),
-        &project,
-        &application,
-        proposal,
-    );
+    let declared = source.declaration.health.as_ref();
+    health::propose(declared, &project, &application, proposal);
     for fact in application.code.all(Topic::Warning) {
         proposal.warn(&format!("{{}} {}.", fact.value), [&fact.file]);
+    }
+    exposure::review(&project, &application, proposal);
+    if proposal.missing.is_empty() {
+        proposal.refusal.raise(source, &proposal.options.typed)?;
     }
     Ok(project)
 }

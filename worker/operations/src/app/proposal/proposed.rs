@@ -8,6 +8,7 @@ use windlass_report::report::message::Text;
 
 use super::doubts::VariableDoubt;
 use super::missing::MissingAnswer;
+use super::refusal::Refusal;
 use crate::app::compose::env_file::EnvFile;
 use crate::app::compose::file::literal;
 use crate::app::compose::secrets::StackSecrets;
@@ -48,6 +49,7 @@ pub(crate) struct AppProposal {
     pub(crate) warnings: Vec<Text>,
     pub(crate) findings: Vec<Finding>,
     pub(crate) missing: Vec<MissingAnswer>,
+    pub(super) refusal: Refusal,
     pub(super) doubts: BTreeMap<VariableDoubt, BTreeSet<String>>,
     /// What `app env` and `app set` need to find the application: its name, and perhaps its service.
     pub(super) target: String,

@@ -15,6 +15,7 @@ use crate::app::image::{is_backend, is_background, is_companion, is_proxy};
 use crate::app::source::folder::listed;
 use crate::app::source::given::AppSource;
 use crate::app::source::locate::DEVELOPMENT;
+use crate::app::source::omitted::OmissionReason;
 use crate::app::source::paths;
 use crate::app::source::paths::PathUse;
 use crate::app::words::is_match;
@@ -213,8 +214,11 @@ fn check_build(view: &ProjectService, proposal: &mut AppProposal) -> Result<()> 
         .filter(|path| proposal.app.guesses && !is_empty(path))
     {
         let why = match view.dir.join(path).exists() {
-            true => "Git ignores: commit it, or make it in the Dockerfile",
-            false => "its build context lacks: add it, or correct the context",
+            true => format!(
+                "Git ignores or does not track: run `{}`, or make it in the Dockerfile",
+                OmissionReason::Untracked.correction(&view.dir, path)
+            ),
+            false => "its build context lacks: add it, or correct the context".to_owned(),
         };
         bail!("{} copies {path}, which {why}", view.dockerfile);
     }

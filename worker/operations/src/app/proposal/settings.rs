@@ -43,7 +43,10 @@ pub(super) fn received(
 }
 
 /// The env files that Git tracks and Compose does not read. The application may read the image's copy.
-fn committed_env_files(project: &AppProject, application: &ProjectService) -> Vec<PathBuf> {
+pub(super) fn committed_env_files(
+    project: &AppProject,
+    application: &ProjectService,
+) -> Vec<PathBuf> {
     let passed = project.env_files.iter().filter(|(_, env)| env.is_tracked);
     let passed = passed.filter_map(|(path, _)| project.dir.join(path).canonicalize().ok());
     let passed = Vec::from_iter(passed);

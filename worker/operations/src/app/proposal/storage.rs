@@ -7,9 +7,10 @@ use anyhow::Result;
 
 use super::database::ProposedDatabase;
 use super::frameworks::{CodeFact, Topic};
+use super::lost_database::DatabaseFate;
 use super::mounts::CODE;
 use super::project_service::ProjectService;
-use super::{AppProject, AppProposal, migration, mounts, settings};
+use super::{AppProject, AppProposal, exposure, lost_database, migration, mounts, settings};
 use crate::app::description::AppDescription;
 use crate::app::names::{file_name, folder_of, label, normalized};
 use crate::app::options::AppVolume;
@@ -46,7 +47,15 @@ pub(super) fn propose(
         ];
         proposal.volume_rows.insert(volume.path.clone(), row);
     }
-    let is_kept = server == ProposedDatabase::None && keep_sqlite(project, application, proposal);
+    let ignores_server = server != ProposedDatabase::None
+        && proposal.app.guesses
+        && exposure::django_settings(project, application, proposal).has_only_sqlite();
+    if ignores_server {
+        let words = "Django's settings name only SQLite, so the application does not use its database server. To change that, see `windlass help {}`.";
+        proposal.warn(words, ["django"]);
+    }
+    let is_kept = (server == ProposedDatabase::None || ignores_server)
+        && keep_sqlite(project, application, proposal);
     if proposal.app.guesses {
         for fact in application.code.all(Topic::Uploads) {
             let folder = keep(project, application, fact, proposal);
@@ -160,7 +169,17 @@ fn keep_sqlite(
         return false;
     };
     proposal.row("database", "SQLite", &fact.file);
-    let Some(folder) = keep(project, application, fact, proposal) else {
+    let mut fact = fact.clone();
+    if is_lost(project, application, &fact, proposal) {
+        let named = settings::received(project, application).remove(&fact.file);
+        let path = named.and_then(|value| find(SQLITE_FILE, &value));
+        match lost_database::settle(project, application, &fact, path.as_deref(), proposal) {
+            DatabaseFate::Moved => lost_database::FOLDER.clone_into(&mut fact.value),
+            DatabaseFate::Refused => return false,
+            DatabaseFate::Unknown => {}
+        }
+    }
+    let Some(folder) = keep(project, application, &fact, proposal) else {
         proposal.app.database_folders.push("/".into());
         return false;
     };
@@ -172,6 +191,35 @@ fn keep_sqlite(
     );
     proposal.app.database_folders.push(folder);
     true
+}
+
+/// Whether no volume keeps the database's folder, and none could.
+fn is_lost(
+    project: &AppProject,
+    application: &ProjectService,
+    fact: &CodeFact,
+    proposal: &AppProposal,
+) -> bool {
+    let mounted = mounts::mounted(project, application, proposal);
+    let mut received = settings::received(project, application);
+    received.retain(|name, _| !is_match("LOG|MEDIA|STATIC|UPLOAD", name));
+    let folder = located(application, fact);
+    let is_kept = mounted.iter().any(|(_, outer)| {
+        let mut values = received.values();
+        folder.as_ref().is_some_and(|it| it.starts_with(outer))
+            || values.any(|value| value.contains(&*outer.to_string_lossy()))
+    });
+    !is_kept
+        && match &folder {
+            Some(folder) => is_among_code(application, fact, folder),
+            None => fact.value == "." || fact.value.is_empty() && mounted.is_empty(),
+        }
+}
+
+/// A volume at such a folder would keep the first release's code for ever.
+fn is_among_code(application: &ProjectService, fact: &CodeFact, folder: &Path) -> bool {
+    let mut files = application.files_in(folder);
+    fact.value == "." || fact.value == "/" || files.any(|file| is_match(CODE, file))
 }
 
 /// Sets the variables that put the database file into this folder.
@@ -227,8 +275,7 @@ fn keep(
         return Some(absolute);
     }
     let files = Vec::from_iter(application.files_in(&folder));
-    // A volume would keep the first release's code for ever.
-    if fact.value == "." || fact.value == "/" || files.iter().any(|file| is_match(CODE, file)) {
+    if is_among_code(application, fact, &folder) {
         let mut values = settings::received(project, application).into_values();
         let is_mounted = |value: &str| {
             let mut paths = mounted.iter();

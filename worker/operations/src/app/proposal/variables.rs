@@ -16,8 +16,7 @@ use super::values::VariableRole;
 use super::{AppProject, AppProposal, values};
 use crate::app::compose::file::{EnvironmentEntry, flow, literal};
 use crate::app::compose::ports;
-use crate::app::compose::secrets::has_token;
-use crate::app::words::{find, has_word, is_match};
+use crate::app::words::{find, has_token, has_word, is_match};
 
 /// A host with a dot, or a pattern for any.
 const REAL_NAME: &str = r"\w\.\w|\*";

@@ -1,22 +1,24 @@
 //! Reads the files of an application's folder that belong into the cluster's repository: not what
-//! Git or Docker ignores, no credentials, and nothing behind a link that leaves the folder.
+//! Git does not track or Docker ignores, no credentials, and nothing behind a link that leaves the folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use windlass_model::finding::Finding;
 use windlass_model::snapshot::MAX_TOTAL_BYTES;
 use windlass_report::report::message::Text;
 
 use super::folder::{
-    TOO_LARGE, docker_ignore, ignored, is_credential, is_public_env_file, is_tracked, listed, read,
+    FolderListing, TOO_LARGE, docker_ignore, ignored, is_in_checkout, is_tracked, read,
 };
 use super::git_context::GitContext;
+use super::omitted::{FileOrigin, OmittedFiles, start_of};
 use super::stored;
 use super::stored::BuildSources;
 use crate::app::compose::file::{ComposeFile, context};
+use crate::app::names::{file_name, folder_of};
 use crate::setup::change::RepoChange;
 use crate::setup::placement;
 
@@ -58,8 +60,9 @@ pub(crate) struct FolderCopy {
     pub(crate) findings: Vec<Finding>,
     /// Whether sources were pinned or copied, and why.
     outcomes: Vec<Text>,
-    /// Committed files that may hold credentials.
-    exposed: BTreeSet<String>,
+    /// The folder and the Dockerfile of each build that is stored or copied.
+    pub(crate) contexts: BTreeSet<(PathBuf, String)>,
+    pub(crate) omitted: OmittedFiles,
     /// Files whose bytes or executable bit the copy changes.
     altered: BTreeSet<String>,
     lost_links: BTreeSet<String>,
@@ -67,7 +70,6 @@ pub(crate) struct FolderCopy {
     pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// Canonical paths that a folder around them is copied without.
     pub(crate) excluded: Vec<PathBuf>,
-    withheld: BTreeSet<String>,
     /// What Docker would have found in the owner's folder, such as `dist/`.
     ignored_by_git: BTreeSet<String>,
     size: u64,
@@ -86,18 +88,17 @@ impl FolderCopy {
         if self.pin(dir, dockerfile, to)? {
             return Ok(());
         }
+        self.contexts
+            .insert((dir.to_owned(), dockerfile.to_owned()));
         let dockerfile = dockerfile.trim_start_matches("./");
-        let mut paths = listed(dir)?;
-        paths.retain(|path| !ignore.excludes(path));
-        paths.extend(ignore_file);
         ensure!(
             !dockerfile.starts_with('/') && !dockerfile.split('/').any(|part| part == ".."),
             "{dockerfile} is outside of its build context {}: move it there",
             dir.display()
         );
-        paths.push(dockerfile.to_owned());
+        let recipe = Vec::from_iter(ignore_file.into_iter().chain([dockerfile.to_owned()]));
         let why = self.outcomes.last().map(Text::plain).unwrap_or_default();
-        self.add_files(dir, &paths, to)
+        self.add_folder(dir, &recipe, &|path| !ignore.excludes(path), to)
             .map_err(|error| anyhow!("{error:#}. {why}"))
     }
 
@@ -133,7 +134,7 @@ impl FolderCopy {
                     self.store(&sources, &cluster, key)?;
                     return Ok(true);
                 } else {
-                    Text::from("Git ignores them")
+                    Text::from("Git does not track them")
                 }
             }
         };
@@ -151,8 +152,9 @@ impl FolderCopy {
         cluster: &Path,
         key: (String, String),
     ) -> Result<()> {
-        self.withheld.extend(sources.withheld.iter().cloned());
-        let context = sources.store(cluster, &mut self.exposed)?;
+        let context = sources.store(cluster, &mut self.omitted)?;
+        self.contexts
+            .insert((sources.context.clone(), key.1.clone()));
         self.tell(match sources.edits() {
             Some(edits) => Text::from("The sources are copied to the branch windlass-sources with uncommitted edits: ").join(edits).ended(),
             None => Text::fill("The sources are pinned to the commit {}. A push takes its files to the branch windlass-sources.", [format!("{:.7}", context.revision)]),
@@ -199,20 +201,83 @@ impl FolderCopy {
             let missed = ignored(path).into_iter();
             self.ignored_by_git
                 .extend(missed.map(|file| format!("{to}/{file}")));
-            return self.add_files(path, &listed(path)?, to);
+            return self.add_folder(path, &[], &|_| true, to);
         }
-        let bytes = read(path)?;
+        let origin = match is_tracked(&real) {
+            true => FileOrigin::Tracked,
+            false => FileOrigin::Loose,
+        };
+        let (top, start) = (top_of(folder_of(&real)), start_of(&real));
+        let mut omitted = OmittedFiles::default();
+        let kept = omitted.screen(&top, real.strip_prefix(&top)?, &start, origin);
+        let advice = "list it under `env_file` or `secrets` instead, where it gets encrypted";
+        if let Some(why) = omitted.explain(&real) {
+            bail!("it mounts {why}. For credentials, {advice}");
+        }
         ensure!(
-            !is_credential(Path::new(to), &bytes) && !self.excluded.contains(&real),
-            "{} may hold credentials: list it under `env_file` or `secrets` instead, where it gets encrypted",
+            kept.is_some_and(|kept| *kept == *start) && !self.excluded.contains(&real),
+            "{} may hold credentials: {advice}",
             path.display()
         );
-        self.files.insert(to.to_owned(), bytes);
+        self.files.insert(to.to_owned(), read(path)?);
         Ok(())
     }
 
-    fn add_files(&mut self, dir: &Path, paths: &[String], to: &str) -> Result<()> {
+    /// Names a mounted file or folder of which Git tracks nothing, and of which the stack keeps its copy.
+    pub(crate) fn skip_untracked(&mut self, path: &Path) {
+        let name = Path::new(file_name(path));
+        self.omitted.add_untracked(folder_of(path), name);
+    }
+
+    /// Whether a folder around the file, below `root`, is copied without it.
+    fn is_excluded(&self, root: &Path, file: &Path) -> bool {
+        let mut excluded = self.excluded.iter();
+        excluded.any(|other| file.starts_with(other) && !root.starts_with(other))
+            || file
+                .iter()
+                .any(|part| OF_GIT.iter().any(|name| part == *name))
+    }
+
+    /// Copies the files that `is_used` selects, and those of the `recipe` even if Git does not track them.
+    fn add_folder(
+        &mut self,
+        dir: &Path,
+        recipe: &[String],
+        is_used: &dyn Fn(&str) -> bool,
+        to: &str,
+    ) -> Result<()> {
+        let (root, mut listing) = (dir.canonicalize()?, FolderListing::of(dir)?);
+        for (folder, path) in &listing.untracked {
+            let whole = format!("{folder}{path}");
+            if is_used(&whole)
+                && !recipe.contains(&whole)
+                && !self.is_excluded(&root, &root.join(&whole))
+            {
+                let checkout = root.join(folder);
+                self.omitted
+                    .add_untracked(checkout.components().as_path(), Path::new(path));
+            }
+        }
+        listing
+            .loose
+            .retain(|path| is_used(path) && !recipe.contains(path));
+        listing
+            .tracked
+            .retain(|path| is_used(path) && !recipe.contains(path));
+        self.add_files(dir, &listing.loose, FileOrigin::Loose, to)?;
+        self.add_files(dir, &listing.tracked, FileOrigin::Tracked, to)?;
+        self.add_files(dir, recipe, FileOrigin::Tracked, to)
+    }
+
+    fn add_files(
+        &mut self,
+        dir: &Path,
+        paths: &[String],
+        origin: FileOrigin,
+        to: &str,
+    ) -> Result<()> {
         let root = dir.canonicalize()?;
+        let top = top_of(&root);
         for path in paths {
             let shown = dir.join(path);
             // Git also lists tracked files that were deleted.
@@ -221,26 +286,34 @@ impl FolderCopy {
                     .extend(shown.is_symlink().then(|| path.clone()));
                 continue;
             };
-            let mut excluded = self.excluded.iter();
-            if excluded.any(|other| real.starts_with(other) && !root.starts_with(other))
-                || real
-                    .iter()
-                    .any(|part| OF_GIT.iter().any(|name| part == *name))
-            {
+            if self.is_excluded(&root, &real) {
                 continue;
             }
             let within = real.strip_prefix(&root).ok().filter(|_| real.is_file());
             let within = within.with_context(|| {
                 format!("{} is a link to the outside: {TOO_LARGE}", shown.display())
             })?;
-            let bytes = read(&shown)?;
-            let is_public = || is_public_env_file(&real, &bytes) && is_tracked(&real);
-            if (is_credential(within, &bytes) || is_credential(Path::new(path), &[]))
-                && !is_public()
+            if origin == FileOrigin::Tracked
+                && shown.is_symlink()
+                && is_tracked(&shown)
+                && !is_tracked(&real)
             {
-                self.withheld.insert(path.clone());
+                self.omitted.add_untracked(&root, within);
                 continue;
             }
+            // A link is judged by both of its names. A file that is left out may exceed the limit of `read`.
+            let (start, link) = (start_of(&real), root.join(path));
+            let mut screen = |file: &Path| {
+                let kept = self
+                    .omitted
+                    .screen(&top, file.strip_prefix(&top).ok()?, &start, origin);
+                kept.map(|kept| (*kept != *start).then(|| kept.into_owned()))
+            };
+            let Some(changed) = screen(&real).filter(|_| link == real || screen(&link).is_some())
+            else {
+                continue;
+            };
+            let bytes = changed.map_or_else(|| read(&shown), Ok)?;
             let (size, original) = (bytes.len() as u64, real.metadata()?);
             let is_program = bytes.starts_with(b"#!") || bytes.starts_with(b"\x7fELF");
             if size != original.len() || original.permissions().mode() & 0o100 != 0 && !is_program {
@@ -260,18 +333,10 @@ impl FolderCopy {
 
     pub(crate) fn notes(&self) -> Vec<Text> {
         let omitted = [
-            (
-                "Not copied, because they may hold credentials: ",
-                &self.withheld,
-            ),
             ("Links that a copy cannot keep: ", &self.lost_links),
             (
                 "The copy changes the line ends, encoding or executable bit of: ",
                 &self.altered,
-            ),
-            (
-                "The commit has files that may hold credentials, and the cluster's repository gets them unencrypted unless .dockerignore lists them: ",
-                &self.exposed,
             ),
             ("Left out, because Git ignores them: ", &self.ignored_by_git),
         ];
@@ -279,6 +344,14 @@ impl FolderCopy {
             .into_iter()
             .filter(|(_, paths)| !paths.is_empty())
             .map(|(lead, paths)| Text::from(lead).join(Text::list(paths, 10)).ended());
-        self.outcomes.iter().cloned().chain(lists).collect()
+        let left_out = self.omitted.notes(self.confined_to.as_deref());
+        let outcomes = self.outcomes.iter().cloned();
+        outcomes.chain(left_out).chain(lists).collect()
     }
+}
+
+/// The folder from which the paths of Git's attributes count. `dir` is canonical.
+fn top_of(dir: &Path) -> PathBuf {
+    let top = stored::root_of(dir).filter(|_| is_in_checkout(dir));
+    top.unwrap_or_else(|| dir.to_owned())
 }

@@ -1,4 +1,4 @@
-//! Lists and reads the files of an application's folder, and tells which may hold credentials.
+//! Lists and reads the files of an application's folder.
 
 use std::fs;
 use std::path::Path;
@@ -7,23 +7,9 @@ use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::DockerIgnore;
 use windlass_model::snapshot::{MAX_FILE_BYTES, as_text};
 
-use crate::app::compose::env_file::EnvFile;
-use crate::app::compose::secrets::is_readable;
 use crate::setup::git;
 
 pub(crate) const TOO_LARGE: &str = "list what the image does not need in .dockerignore, or commit the sources in a Git repository of their own";
-const CREDENTIALS: &str =
-    ".aws .envrc .envs .git-credentials .kamal .netrc .pgpass .pypirc .ssh master.key";
-/// The words that make `env` a credentials file, as in `env.production` or `live.env.bak`, but not `env.py`.
-const AFTER_ENV: [&str; 7] = [
-    "backup",
-    "bak",
-    "local",
-    "old",
-    "prod",
-    "production",
-    "staging",
-];
 
 /// Reads a file with the line ends that the repository will have.
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>> {
@@ -68,74 +54,111 @@ pub(crate) fn has_tracked_files(dir: &Path) -> bool {
     names.any(|name| !name.starts_with('.'))
 }
 
-/// `git ls-files`, also outside of a repository, and in a folder that one ignores as a whole.
-fn git_files(dir: &Path, options: &[&str]) -> Result<String> {
-    const LIST: &[&str] = &["ls-files", "-z", "--others", "--exclude-standard"];
-    let known = git::elsewhere(dir, &[LIST, &["--cached"][..]].concat());
-    if known.is_ok_and(|files| !files.is_empty()) {
-        return git::elsewhere(dir, &[LIST, options].concat());
-    }
+/// Runs Git as if `dir` were the top of a checkout that tracks nothing.
+pub(crate) fn git_alone(dir: &Path, words: &[&str]) -> Result<String> {
     let empty = tempfile::tempdir()?;
     git::elsewhere(empty.path(), &["init", "--quiet", "--bare"])?;
     let git_dir = format!("--git-dir={}", empty.path().display());
-    let alone = [git_dir.as_str(), "--work-tree=."];
-    git::elsewhere(dir, &[&alone[..], LIST, options].concat())
+    git::elsewhere(
+        dir,
+        &[&[git_dir.as_str(), "--work-tree=."][..], words].concat(),
+    )
+}
+
+/// The output of `git ls-files`. It is empty outside of a checkout.
+fn tracked_files(dir: &Path) -> Result<String> {
+    match git::elsewhere(dir, &["ls-files", "-z"]) {
+        // Another user's checkout must not pass for a plain folder. Git's message has the correction.
+        Err(error) if error.to_string().contains("safe.directory") => Err(error),
+        printed => Ok(printed.unwrap_or_default()),
+    }
+}
+
+/// Whether Git tracks anything in the folder. A folder of which it tracks nothing counts as a plain one.
+pub(crate) fn is_in_checkout(dir: &Path) -> bool {
+    tracked_files(dir).is_ok_and(|files| !files.is_empty())
+}
+
+fn other_files(dir: &Path, is_in_checkout: bool, options: &[&str]) -> Result<String> {
+    let words = [
+        &["ls-files", "-z", "--others", "--exclude-standard"][..],
+        options,
+    ]
+    .concat();
+    match is_in_checkout {
+        true => git::elsewhere(dir, &words),
+        false => git_alone(dir, &words),
+    }
 }
 
 /// The paths that Git ignores. They are only for a note, so a failure of Git does not count.
 pub(crate) fn ignored(dir: &Path) -> Vec<String> {
-    let printed = git_files(dir, &["--ignored", "--directory"]).unwrap_or_default();
+    let printed = other_files(dir, is_in_checkout(dir), &["--ignored", "--directory"]);
+    let printed = printed.unwrap_or_default();
     printed.split_terminator('\0').map(str::to_owned).collect()
 }
 
-/// The files that Git does not ignore, also in submodules.
-pub(crate) fn listed(dir: &Path) -> Result<Vec<String>> {
-    let printed = git_files(dir, &["--cached"])?;
-    ensure!(
-        !printed.contains('\u{fffd}'),
-        "{} has a file whose name is not UTF-8",
-        dir.display()
-    );
-    let mut paths = Vec::new();
-    for path in printed.split_terminator('\0') {
-        let (path, inner) = (path.trim_end_matches('/'), dir.join(path));
-        if path == "." {
-            // A submodule that is not checked out lists itself.
-        } else if inner.is_dir() && !inner.is_symlink() {
-            paths.extend(listed(&inner)?.iter().map(|file| format!("{path}/{file}")));
-        } else {
-            paths.push(path.to_owned());
-        }
+/// A folder's files that Git does not ignore, also in submodules.
+#[derive(Default)]
+pub(crate) struct FolderListing {
+    /// The files that Git tracks or has staged.
+    pub(crate) tracked: Vec<String>,
+    /// The files that are in no checkout.
+    pub(crate) loose: Vec<String>,
+    /// The other files of checkouts: the folder of the submodule, if any, and the path from there.
+    pub(crate) untracked: Vec<(String, String)>,
+}
+
+impl FolderListing {
+    pub(crate) fn of(dir: &Path) -> Result<Self> {
+        let mut listing = Self::default();
+        listing.add(dir, "")?;
+        let mut released = listing.tracked.iter().chain(&listing.loose);
+        ensure!(
+            !released.any(|path| path.contains('\u{fffd}')),
+            "{} has a file whose name is not UTF-8",
+            dir.display()
+        );
+        Ok(listing)
     }
-    Ok(paths)
+
+    /// `prefix` is the way to `dir`: empty, or with a slash at its end.
+    fn add(&mut self, dir: &Path, prefix: &str) -> Result<()> {
+        let tracked = tracked_files(dir)?;
+        let is_in_checkout = !tracked.is_empty();
+        let others = other_files(dir, is_in_checkout, &[])?;
+        if is_in_checkout {
+            let paths = others.split_terminator('\0');
+            self.untracked
+                .extend(paths.map(|path| (prefix.to_owned(), path.to_owned())));
+        }
+        let own = if is_in_checkout { tracked } else { others };
+        for path in own.split_terminator('\0') {
+            let (path, inner) = (path.trim_end_matches('/'), dir.join(path));
+            if path == "." {
+                // A submodule that is not checked out lists itself.
+            } else if inner.is_dir() && !inner.is_symlink() {
+                self.add(&inner, &format!("{prefix}{path}/"))?;
+            } else if is_in_checkout {
+                self.tracked.push(format!("{prefix}{path}"));
+            } else {
+                self.loose.push(format!("{prefix}{path}"));
+            }
+        }
+        Ok(())
+    }
 }
 
-pub(crate) fn is_credential(path: &Path, bytes: &[u8]) -> bool {
-    let has_telling_name = path.iter().filter_map(|part| part.to_str()).any(|name| {
-        let ending = name.rsplit(['.', '-', '_']).next().unwrap_or(name);
-        let is_template = ["dist", "example", "sample", "template"].contains(&ending)
-            || name.trim_start_matches('.') == "example.env";
-        (name.starts_with(".env") || name.ends_with(".env")) && !is_template
-            || name.split('.').any(|part| part == "env") && AFTER_ENV.contains(&ending)
-            || CREDENTIALS.split(' ').any(|known| known == name)
-    });
-    let text = str::from_utf8(bytes).unwrap_or_default();
-    let has_key = text.lines().any(|line| {
-        line.starts_with("-----BEGIN ") && line.contains("PRIVATE KEY")
-            || line.starts_with("AGE-SECRET-KEY-")
-            || line.contains("\"private_key\"") && line.contains("\"-----BEGIN ")
-            || path.ends_with(".npmrc") && line.contains("_auth") && !line.contains("${")
-    });
-    has_telling_name || has_key
+/// The application's files: in a checkout only those that Git tracks.
+pub(crate) fn listed(dir: &Path) -> Result<Vec<String>> {
+    let listing = FolderListing::of(dir)?;
+    Ok([listing.tracked, listing.loose].concat())
 }
 
-/// Whether it is an env file in which no value looks like a secret.
-pub(crate) fn is_public_env_file(path: &Path, bytes: &[u8]) -> bool {
-    let is_env = path
-        .file_name()
-        .is_some_and(|name| name.to_string_lossy().contains(".env"));
-    is_env
-        && EnvFile::parse("", &String::from_utf8_lossy(bytes)).is_ok_and(|file| is_readable(&file))
+/// The files that `listed` leaves out, because Git neither tracks nor ignores them.
+pub(crate) fn untracked(dir: &Path) -> Vec<String> {
+    let files = FolderListing::of(dir).unwrap_or_default().untracked;
+    Vec::from_iter(files.into_iter().map(|(folder, path)| folder + &path))
 }
 
 pub(crate) fn is_tracked(file: &Path) -> bool {

@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use windlass_model::model::compose_syntax::{ImageName, STORED_TREE};
 use windlass_model::model::names::Label;
 use windlass_model::model::stack::Stack;
+use windlass_report::report::message::Text;
 
+use super::folder::untracked;
 use super::git_context::GitContext;
 use super::locate::{DEPLOYMENT_FOLDERS, FileSearch};
+use super::omitted::OmissionReason;
 use super::without_compose::{self, BuildChoice};
 use super::{locate, stored};
 use crate::BuiltInFiles;
@@ -203,7 +206,8 @@ impl AppSource {
             declaration.omit_additions();
         }
         if is_written {
-            self.written = Some(buildpack::write(dir, &declaration, &BTreeSet::new())?);
+            let written = buildpack::write(dir, &declaration, &BTreeSet::new());
+            self.written = Some(written.map_err(|error| with_untracked(error, dir))?);
         } else {
             declaration.fit_to_own_image();
         }
@@ -245,6 +249,19 @@ impl AppSource {
         );
         Ok(())
     }
+}
+
+/// What a written Dockerfile lacks may only be missing in Git.
+fn with_untracked(error: anyhow::Error, dir: &Path) -> anyhow::Error {
+    let files = untracked(dir);
+    if files.is_empty() {
+        return error;
+    }
+    anyhow!(
+        "{error:#}. Git does not track {}: if the application needs one, run `{}`",
+        Text::list(files, 5).plain(),
+        OmissionReason::Untracked.correction(dir, "FILE")
+    )
 }
 
 /// The declared web process, as a written image or the application's own one runs it.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use windlass_model::model::compose_syntax::COMPOSE_FILES;
 use windlass_model::yaml::Written;
 
-use super::folder::{listed, read_text};
+use super::folder::{listed, read_text, untracked};
 use super::{dockerfile, paths};
 use crate::app::compose::file::{items, leaves};
 use crate::app::image::{is_backend, is_companion, is_tool};
@@ -48,6 +48,8 @@ impl FileSearch<'_> {
     /// The candidates, best first, and whether the first two are equally good.
     pub(super) fn candidates(&self) -> (Vec<(FileRank, String)>, bool) {
         let mut files = listed(self.dir).unwrap_or_default();
+        // The owner may just have written the file for this command.
+        files.extend(untracked(self.dir));
         files.extend(
             COMPOSE_FILES
                 .into_iter()

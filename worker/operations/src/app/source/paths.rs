@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, anyhow};
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, variables_in};
 use windlass_model::yaml::Written;
 
 use super::copy::FolderCopy;
-use super::folder::{has_tracked_files, read_text};
+use super::folder::{has_tracked_files, is_in_checkout, is_tracked, read_text};
 use super::git_context::GitContext;
+use super::omitted::OmissionReason;
+use super::stored::root_of;
 use crate::app::compose::env_file::EnvFile;
 use crate::app::compose::file::{
     ComposeFile, EnvironmentEntry, context, flow, items, leaves, list, literal, short_or,
@@ -41,6 +43,8 @@ pub(crate) struct UsedPath {
     pub(crate) user: String,
     pub(crate) node: Written,
     pub(crate) from: PathBuf,
+    /// The folder of the Compose file.
+    base: PathBuf,
     /// The path within the stack's folder.
     pub(crate) to: String,
     /// The node's new text, if the path changes.
@@ -213,6 +217,7 @@ fn located(
         user: user.to_owned(),
         node: node.clone(),
         from: dir.join(parts.join("/")),
+        base: dir.to_owned(),
         rewritten: moves.then(|| literal(&format!("./{to}{suffix}"))),
         to,
     })
@@ -274,6 +279,22 @@ impl UsedPath {
         written.any(|other| self.from.starts_with(&other.from) && !self.from.is_file())
     }
 
+    /// Whether it is configuration in a checkout, of which Git tracks nothing. It may as well be a dump.
+    pub(crate) fn is_untracked(&self, all: &[Self]) -> bool {
+        let Ok(real) = self.from.canonicalize() else {
+            return false;
+        };
+        let is_known = || match real.read_dir() {
+            Ok(mut files) => files.next().is_none() || is_in_checkout(&real),
+            Err(_) => is_tracked(&real),
+        };
+        let is_beside_tracked = || {
+            let top = root_of(&self.base).filter(|_| is_in_checkout(&self.base));
+            top.is_some_and(|top| real.starts_with(top)) || is_in_checkout(folder_of(&real))
+        };
+        self.usage == PathUse::Mounted && !self.is_data(all) && !is_known() && is_beside_tracked()
+    }
+
     /// What is missing is left to the loader, which explains it.
     pub(crate) fn copy(
         &self,
@@ -285,6 +306,14 @@ impl UsedPath {
             PathUse::Context { dockerfile } => {
                 exclude_beside(&self.from, copy);
                 copy.add_context(&self.from, dockerfile, &self.to)
+            }
+            PathUse::Mounted if self.is_untracked(all) => {
+                let real = self.from.canonicalize()?;
+                Err(anyhow!(
+                    "Git does not track {}, and the cluster's repository would get it unencrypted. If it has neither data nor credentials, run `{}`. Otherwise remove the mount, or list the file under `secrets`",
+                    self.from.display(),
+                    OmissionReason::Untracked.correction(folder_of(&real), file_name(&real))
+                ))
             }
             PathUse::Mounted if self.from.exists() && !self.is_data(all) => {
                 copy.add_mounted(&self.from, &self.to)

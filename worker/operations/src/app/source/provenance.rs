@@ -17,6 +17,9 @@ const LONGEST_SUBJECT: usize = 200;
 
 /// Sources that are copied, or have uncommitted edits, are no commit.
 pub(crate) fn record_release(compose: &mut ComposeFile, copy: &FolderCopy) -> Result<()> {
+    if !copy.pins.is_empty() {
+        compose.add_encrypted_files(&copy.omitted.encrypted)?;
+    }
     if copy.pins.is_empty() || copy.pins.values().any(|pin| pin.revision.is_empty()) {
         return RELEASE_KEYS
             .iter()

@@ -55,6 +55,6 @@ pub enum ReleaseFailure {
     /// The version's files cannot be stored.
     Unusable(String),
     NotPushed(String),
-    /// The paths of new or changed files that may hold credentials.
+    /// The paths of the running release's files that have changed, and may hold credentials.
     Credentials(Vec<String>),
 }

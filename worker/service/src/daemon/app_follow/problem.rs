@@ -239,7 +239,7 @@ fn of_failure(failure: &ReleaseFailure) -> (&'static str, Step) {
         ReleaseFailure::Credentials(files) => (
             "The newest commit of {} may contain credentials, so it is neither stored nor released.",
             quoting(
-                "Replace the credentials, and remove these files or list them in .dockerignore. If they are harmless, release this commit once with `windlass app release`.",
+                "The running release has these files. Set their values with `windlass app env`, and release this commit once with `windlass app release`, which leaves the files out.",
                 &files.join("\n"),
             ),
         ),

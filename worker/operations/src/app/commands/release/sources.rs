@@ -7,12 +7,14 @@ use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, unportable};
 use windlass_model::yaml::Written;
 
+use crate::app::commands::debug_mode;
 use crate::app::compose::file::ComposeFile;
 use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::names::{file_name, folder_of, is_dockerfile};
 use crate::app::source::copy::FolderCopy;
 use crate::app::source::folder::read_text;
 use crate::app::source::git_context::GitContext;
+use crate::app::source::omitted::OmittedFiles;
 use crate::app::source::paths::{PathUse, UsedPath};
 use crate::app::source::stored::BuildSources;
 use crate::app::source::{paths, provenance, stored, without_compose};
@@ -125,8 +127,20 @@ impl ReleasedStack {
         let scratch = tempfile::tempdir()?;
         let mut remote = self.repository_at(session, &context.revision)?;
         let root = remote.check_out(scratch.path())?;
-        let sources = BuildSources::read(&root, &root.join(&context.folder), dockerfile, &[])?;
-        let again = sources.store(session.repo(), &mut BTreeSet::new())?;
+        let (dir, private) = (
+            root.join(&context.folder),
+            self.compose.encrypted_files(&root),
+        );
+        let mut sources = BuildSources::read(&root, &dir, dockerfile, &private)?;
+        let screened = sources.store(session.repo(), &mut OmittedFiles::default());
+        let again = match screened {
+            Ok(again) if again.url == context.url => again,
+            // The release may have had files that are left out now.
+            _ => {
+                sources.keep_all();
+                sources.store(session.repo(), &mut OmittedFiles::default())?
+            }
+        };
         ensure!(
             again.url == context.url,
             "the build now reads other files of the commit {}",
@@ -184,7 +198,7 @@ impl ReleasedStack {
             let sources = BuildSources::read(root, &dir, &dockerfile, &copy.excluded)?;
             ensure!(
                 sources.is_tracked() || sources.edits().is_some(),
-                "Git ignores {}",
+                "Git tracks nothing in {}",
                 dir.display()
             );
             copy.store(&sources, cluster, (written, dockerfile))?;
@@ -267,6 +281,7 @@ impl ReleasedStack {
         } else if replaced.is_empty() {
             replaced = self.copy_context(&present, dir, service, copy)?;
         }
+        debug_mode::refuse_in_code(change, &self.folder, copy)?;
         let within = |path: &str| format!("{}/{path}", self.folder);
         let env_files = present
             .iter()
@@ -378,6 +393,10 @@ fn copy_again(
     }
     paths::exclude_private(file, &used, copy);
     for path in matches.into_iter().filter(|path| path.from.exists()) {
+        if path.is_untracked(&used) {
+            copy.skip_untracked(&path.from);
+            continue;
+        }
         path.copy(&compose, &used, copy)?;
         replaced.push(path.to.clone());
     }

@@ -7,10 +7,10 @@ use anyhow::Result;
 use serde_json::Value;
 use windlass_report::report::message::Text;
 
-use crate::app::compose::document;
 use crate::app::compose::file::{ComposeFile, literal};
 use crate::app::compose::secrets::StackSecrets;
 use crate::app::compose::variables::{self, Assignments};
+use crate::app::compose::{commands, document};
 use crate::app::derive::{migration, sibling};
 use crate::app::platform::{Declaration, Declared, DeclaredValue, ServerKind, command};
 use crate::setup::yaml_edit;
@@ -65,7 +65,9 @@ impl DeclaredChange<'_> {
         if old == new || present == parsed(&new) {
             return Ok(());
         }
-        if present != parsed(&old) || self.compose.service(service).is_err() {
+        if !commands::is_same(present.as_ref(), parsed(&old).as_ref())
+            || self.compose.service(service).is_err()
+        {
             self.conflicts.push(format!("services.{service}.{key}"));
             return Ok(());
         }
@@ -80,7 +82,8 @@ impl DeclaredChange<'_> {
     /// Removes a service, unless the owner has changed its `command`, which is in YAML.
     fn remove(&mut self, service: &str, command: &str) -> Result<()> {
         let present = yaml_edit::get(&self.compose.text, &["services", service, "command"]);
-        if present == yaml_edit::get(&format!("it: {command}"), &["it"]) {
+        let original = yaml_edit::get(&format!("it: {command}"), &["it"]);
+        if commands::is_same(present.as_ref(), original.as_ref()) {
             return self.compose.remove_service(service);
         }
         self.conflicts.push(format!("services.{service}.command"));

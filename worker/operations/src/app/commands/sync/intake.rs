@@ -8,6 +8,7 @@ use serde_json::Value;
 use windlass_model::model::compose_syntax::variables_in;
 
 use super::upstream::UpstreamFile;
+use crate::app::commands::debug_mode;
 use crate::app::compose::file::is_built;
 use crate::app::compose::secrets::{StackSecrets, is_secret};
 use crate::app::compose::stack_files::ReleasedStack;
@@ -65,9 +66,11 @@ impl FileIntake<'_> {
         let mut copy = FolderCopy::default();
         copy.root.clone_from(&self.upstream.root);
         copy.storage = SourceStorage::of(cluster, self.change);
+        copy.confined_to = self.upstream.is_cloned.then(|| copy.root.clone());
         copy.exclude(cluster);
         paths::exclude_private(&copy.root.join(&self.upstream.file), self.used, &mut copy);
         let mut replaced = self.take_builds(&mut copy)?;
+        debug_mode::refuse_in_code(self.change, &self.stack.folder, &copy)?;
         let is_release = !replaced.is_empty();
         let is_needed = |path: &&UsedPath| {
             path.from.exists()
@@ -80,6 +83,9 @@ impl FileIntake<'_> {
             let to = self.within(&path.to);
             let is_new = self.change.below(&to).is_empty();
             match path.usage {
+                PathUse::Mounted if !is_new && path.is_untracked(self.used) => {
+                    copy.skip_untracked(&path.from);
+                }
                 PathUse::Mounted if is_new || is_release => {
                     path.copy(&self.stack.compose, self.used, &mut copy)?;
                     replaced.push(to);

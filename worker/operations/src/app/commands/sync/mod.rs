@@ -14,13 +14,15 @@ use std::collections::BTreeSet;
 use crate::app::compose::merge;
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use windlass_model::model::Model;
+use windlass_model::model::{self, Model, ModelStacksExt as _};
 use windlass_report::report::message::{Level, Message, Text};
 
+use super::debug_mode;
 use super::delivery::{AppEdit, existing};
-use crate::app::compose::document;
 use crate::app::compose::secrets::StackSecrets;
 use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::compose::{commands, document};
+use crate::app::derive::queues;
 use crate::app::source::without_compose::FOLDER_KEY;
 use crate::app::source::{provenance, stored};
 use crate::setup::change::RepoChange;
@@ -55,14 +57,10 @@ pub fn run(
     let subject = format!("Take over the {what} of {}", edit.name);
     let headline = Text::fill("{} has the changes of {}.", [&stack.folder, &file]);
     let message = Message::new(Level::Fine, headline);
-    let Some(taken) = taken else {
+    let Some(mut taken) = taken else {
         return edit.deliver(change, &subject, message);
     };
-    change.put(&stack.compose.path, &stack.compose.text);
-    for (name, value) in &taken.secrets.values {
-        change.put_secret(&model, name, value)?;
-    }
-    let mut notes = taken.copy.notes();
+    let mut notes = secure(&mut change, &mut stack, &model, &ours, &mut taken)?;
     if change.model().is_err() {
         // New volumes join the stack's other data.
         let services = document::pairs(&ours["services"]);
@@ -86,6 +84,38 @@ pub fn run(
     );
     stored::retain(session.repo(), taken.copy.pins.values())?;
     edit.deliver(change, &subject, message)
+}
+
+/// Gives the new file what `app add` would have, and puts it into the change with its secrets.
+/// `old_file` and `old` are from before the command. Returns the notes.
+fn secure(
+    change: &mut RepoChange,
+    stack: &mut ReleasedStack,
+    old: &Model,
+    old_file: &Value,
+    taken: &mut Takeover,
+) -> Result<Vec<Text>> {
+    let (compose, mut notes) = (&mut stack.compose, taken.copy.notes());
+    let known = BTreeSet::from_iter(taken.secrets.values.keys().cloned());
+    commands::seal(compose, old_file, &mut taken.secrets)?;
+    for (name, value) in &taken.secrets.values {
+        change.put_secret(old, name, value)?;
+        taken
+            .published
+            .extend((!known.contains(name)).then(|| name.clone()));
+    }
+    change.put(&compose.path, &compose.text);
+    let name = &taken.secrets.stack;
+    if let Some(new) = model::load_partly(change.snapshot())
+        && let Some(meant) = new.stack(name)
+    {
+        notes.extend(queues::keep(compose, meant)?);
+        taken
+            .warnings
+            .extend(debug_mode::switch_off(compose, old, &new, name)?);
+        change.put(&compose.path, &compose.text);
+    }
+    Ok(notes)
 }
 
 /// Returns `None` if nothing has changed.

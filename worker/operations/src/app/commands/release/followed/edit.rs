@@ -6,6 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use windlass_report::report::message::Text;
 use windlass_service::daemon::app_follow::rule::{FollowRule, FollowedSource, tagged};
 
+use crate::app::commands::debug_mode;
 use crate::app::compose::file::is_built;
 use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::source::copy::FolderCopy;
@@ -30,6 +31,7 @@ pub(super) fn set_version(
     match &rule.source {
         FollowedSource::Branch(_) => {
             let copy = store(&stack, cluster, root)?;
+            debug_mode::refuse_in_code(change, &stack.folder, &copy)?;
             stack.write_pins(change, &copy)?;
             stored::retain(cluster, copy.pins.values())?;
         }
@@ -49,6 +51,8 @@ pub(super) fn set_version(
 fn store(stack: &ReleasedStack, cluster: &Path, root: &Path) -> Result<FolderCopy> {
     let mut copy = FolderCopy::default();
     copy.root = root.to_owned();
+    copy.confined_to = Some(root.to_owned());
+    let private = stack.compose.encrypted_files(root);
     for (written, dockerfile) in stack.stored(None) {
         let old = GitContext::parse(&written).context("the build context is invalid")?;
         let dir = root.join(&old.folder);
@@ -58,13 +62,13 @@ fn store(stack: &ReleasedStack, cluster: &Path, root: &Path) -> Result<FolderCop
             "there is no {}",
             recipe.display()
         );
-        let sources = BuildSources::read(root, &dir, &dockerfile, &[])?;
+        let mut sources = BuildSources::read(root, &dir, &dockerfile, &private)?;
         ensure!(
             sources.edits().is_none(),
             "the checkout differs from its commit"
         );
-        // Nobody reads a warning here, and the next commit cannot take a stored file back.
-        let credentials = sources.new_credentials(cluster, &old)?;
+        // Nobody reads a note here, so the application must not lose a file that it runs with.
+        let credentials = sources.keep_stored(cluster, &old)?;
         ensure!(credentials.is_empty(), NewCredentials(credentials));
         copy.store(&sources, cluster, (written, dockerfile))?;
     }
