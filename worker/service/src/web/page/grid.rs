@@ -18,6 +18,7 @@ use super::{certificates, logs, releases};
 use crate::overview::headline::StateMark;
 use crate::roll::application_log;
 use crate::roll::survey_details::HealthSnapshot;
+use crate::web::reader::HttpReader;
 
 /// The view "Sites" has the rest.
 pub(super) const MOST_SITES: usize = 12;
@@ -30,10 +31,16 @@ pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
         return Vec::new();
     };
     let is_stale = health.is_stale(&view.known().now);
+    // A value's remark is a program's output, such as the name of an uploaded file.
+    let mut values = health.grid.values.clone();
+    if view.visitor.reader() == HttpReader::Anybody {
+        let cells = values.values_mut().flat_map(BTreeMap::values_mut);
+        cells.for_each(|cell| cell.note.clear());
+    }
     let groups = [
         ("", &health.grid.resources),
         ("Services", &health.grid.services),
-        ("Values", &health.grid.values),
+        ("Values", &values),
     ];
     let groups = groups
         .into_iter()
