@@ -34,7 +34,11 @@ impl NtfyServer {
         let config = format!(
             "listen-http: {address}\nauth-file: users.db\ncache-file: cache.db\n{settings}"
         );
-        world.write("ntfy.yml", &config);
+        // The tests poll faster than the default limit allows.
+        world.write(
+            "ntfy.yml",
+            &format!("{config}\nvisitor-request-limit-burst: 100000"),
+        );
         let mut serve = Command::new(program);
         serve.args(["serve", "--config", "ntfy.yml"]);
         let process = serve.current_dir(world.dir.path()).spawn();
