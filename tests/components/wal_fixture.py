@@ -59,6 +59,8 @@ class Node(Machine):
         super().__init__(root)
         (root / "launch.py").write_text(LAUNCHER.replace("sys.exit(", f"{PATHS}sys.exit("))
         self.configure("node", name=root.name, members=["a", "b", "store"], postgresql=["a", "b"], folders=[], keep=3600)
+        # The tests run under a limit that they do not reach.
+        self.configure("node", disk_percent=90)
         self.configure("restore", managers=[], databases=[], postgresql={"shop": "shop", "stage": "staging"}, registries=[])
 
 

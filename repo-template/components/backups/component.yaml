@@ -25,7 +25,7 @@ var_types:
   keep: { description: "How long a node keeps PostgreSQL's logs, and Galera's dump and logs after the next dump.", type: duration, unit: s, min: 1h }
   reserve: { description: The disk space that dumps and restores leave free on a node., type: size, unit: B, min: 1M }
   disk_percent:
-    description: How much of a disk backups may take on a node that has data or serves visitors. The oldest go first. A cluster's first store writes 20.
+    description: How much of a disk backups may take, unless the node is only a store. The oldest go first. A cluster's first store writes 20.
     type: integer
     min: 1
     max: 100

@@ -24,7 +24,7 @@ start_with_old_copies() {
     cd cluster
     windlass app add example:shop --host shop.example.org --database --migrate 'python manage.py migrate' --health /health
     # 0.4.0 lacks this variable.
-    sed -i '/disk_percent/d' cluster.yaml
+    sed -i 's/{ vars: { disk_percent: 20 } }/{}/' cluster.yaml
     windlass component add windlass-worker
     rm -r components/python-library
     names=$(ls components)

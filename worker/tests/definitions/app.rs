@@ -116,6 +116,11 @@ fn one_command_enables_backups() {
 }
 
 #[test]
+fn a_new_cluster_s_first_data_brings_backups() {
+    run("first");
+}
+
+#[test]
 fn a_revocation_is_planned_and_continued() {
     run("revoke");
 }

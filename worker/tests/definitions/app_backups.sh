@@ -161,10 +161,22 @@ first_data_is_a_database() {
     # A machine that only keeps backups may fill its disk.
     node 2
     sed -i 's/edge, web/backup-store/' cluster/nodes/vps2.yaml
-    sed -i 's/^order: .*/order: [vps1, vps2]/' cluster/cluster.yaml
+    # So may one without data that the owner picks.
+    node 3
+    sed -i 's/^order: .*/order: [vps1, vps2, vps3]/' cluster/cluster.yaml
     commit cluster
-    enable_backups --store vps2
-    disk_percents 20 100
+    enable_backups --store vps3
+    disk_percents 20 100 100
+}
+
+first_data_leaves_room_for_other_variables() {
+    is_new
+    sed -i 's/lan/mesh/g' cluster/cluster.yaml cluster/nodes/vps1.yaml
+    commit cluster
+    add acme/shop:1 --port 80 --volume uploads:/uploads
+    echo '  haproxy: { vars: { maxconn: 900 } }' >>cluster/cluster.yaml
+    commit cluster
+    disk_percents 20
 }
 
 first_data_is_a_queue() {
@@ -191,7 +203,7 @@ first_data_brings_no_backups_back_that_were_removed() {
     add acme/shop:1 --port 80 --volume uploads:/uploads
     git -C cluster rm -rq components/backup{s,-store} 'secrets/backups.*'
     sed -i 's/, backup-store//' cluster/nodes/vps1.yaml
-    sed -i '/disk_percent/d' cluster/cluster.yaml
+    sed -i 's/, backups: { vars: { disk_percent: 20 } }//' cluster/cluster.yaml
     commit cluster
     windlass app set shop --database postgres
     [ ! -e cluster/components/backups ]
@@ -204,7 +216,7 @@ first_data_of_an_earlier_cluster_is_only_offered_backups() {
     enable_backups
     disk_percents 20
     # A store from before the limit gets none.
-    sed -i '/disk_percent/d' cluster/cluster.yaml
+    sed -i 's/{ vars: { disk_percent: 20 } }/{}/' cluster/cluster.yaml
     commit cluster
     enable_backups --offsite /mnt/disk
     disk_percents 100
@@ -214,6 +226,8 @@ first_data_that_is_defined_manually_raises_an_alert() {
     is_new
     add acme/shop:1 --port 80
     sed -i 's/swarm/swarm, galera/' cluster/nodes/vps1.yaml
+    # Nodes with example addresses are left out.
+    sed -i 's/192\.0\.2\./100.64.0./' cluster/nodes/vps1.yaml cluster/cluster.yaml
     commit cluster
     # Without a network, the probes end at once.
     bwrap --dev-bind / / --unshare-net "$program" -C cluster status --format json >last || true

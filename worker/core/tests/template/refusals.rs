@@ -64,14 +64,14 @@ fn with(vars: &str) -> Snapshot {
 #[test]
 fn a_changed_value_is_found() {
     let (base, result) = (with("      timeout: 60s\n"), with("      timeout: 61s\n"));
-    let found = ("cluster.yaml:39:16".to_owned(), 1);
+    let found = ("cluster.yaml:40:16".to_owned(), 1);
     assert_eq!(leads(&base, &result, "timeout client 61s"), found);
 }
 
 #[test]
 fn a_new_value_is_found_with_and_without_a_base() {
     let result = with("      timeout: 61s\n      maxconn: 7\n");
-    let found = ("cluster.yaml:39:16".to_owned(), 1);
+    let found = ("cluster.yaml:40:16".to_owned(), 1);
     assert_eq!(leads(&starter(), &result, "timeout client 61s"), found);
     assert_eq!(
         leads(&Snapshot::default(), &result, "timeout client 61s"),
@@ -82,7 +82,7 @@ fn a_new_value_is_found_with_and_without_a_base() {
 #[test]
 fn a_value_that_the_template_replaces_is_found() {
     let result = with("      prometheus: true\n      maxconn: 7\n");
-    let found = ("cluster.yaml:39:19".to_owned(), 2);
+    let found = ("cluster.yaml:40:19".to_owned(), 2);
     assert_eq!(leads(&starter(), &result, "prometheus-exporter"), found);
 }
 

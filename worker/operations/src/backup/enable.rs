@@ -41,6 +41,9 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Resu
         true => notes.extend(store::begin(&mut change)?),
         false => store::end_waiting(&mut change)?,
     }
+    if let Some(name) = &args.store {
+        store::dedicate(&mut change, &model, &before, name)?;
+    }
     notes.extend(risks::accept_keys_in_swarm(&mut change)?);
     set_offsite(session, &mut change, &before, args)?;
     // This completes a manual set-up. A missing password of a repository in use must not be replaced.

@@ -14,7 +14,9 @@ use crate::setup::yaml_edit;
 
 /// The variable of the component `backups` that limits their share of a disk.
 const DISK_PERCENT: &str = "disk_percent";
-const LIMIT: &str = "On a node that also serves, backups take at most a fifth of the disk, and the oldest go first (`disk_percent` in cluster.yaml).";
+const LIMIT_PATH: [&str; 4] = ["components", BACKUPS, "vars", DISK_PERCENT];
+const LIMIT_SECTION: &str = "\ncomponents:\n  backups: { vars: { disk_percent: 20 } }\n";
+const LIMIT: &str = "Except on a separate store, backups take at most a fifth of a node's disk, and the oldest go first (`disk_percent` in cluster.yaml).";
 
 /// Makes the `chosen` node a store, or else the best one if the cluster has none.
 pub(super) fn choose(
@@ -80,12 +82,40 @@ pub(crate) fn begin(change: &mut RepoChange) -> Result<Option<Text>> {
     end_waiting(change)?;
     let component = change.text(&format!("components/{BACKUPS}/component.yaml"))?;
     let is_supported = yaml_edit::get(&component, &["vars", DISK_PERCENT]).is_some();
-    let path = ["components", BACKUPS, "vars", DISK_PERCENT];
-    if !is_supported || yaml_edit::get(&change.text(CLUSTER)?, &path).is_some() {
+    if !is_supported || yaml_edit::get(&change.text(CLUSTER)?, &LIMIT_PATH).is_some() {
         return Ok(None);
     }
-    change.edit(CLUSTER, |text| yaml_edit::set(text, &path, "20"))?;
+    change.edit(CLUSTER, |text| {
+        // As a block, so that the owner can add the variables of other components below it.
+        let appended = format!("{text}{LIMIT_SECTION}");
+        let has_section = yaml_edit::get(text, &["components"]).is_some();
+        match !has_section && yaml_edit::get(&appended, &LIMIT_PATH).is_some() {
+            true => Ok(appended),
+            false => yaml_edit::set(text, &LIMIT_PATH, "20"),
+        }
+    })?;
     Ok(Some(Text::told(LIMIT)))
+}
+
+/// Exempts a machine without data from the limit, if the owner has picked it as a new store.
+pub(super) fn dedicate(
+    change: &mut RepoChange,
+    before: &Model,
+    layout: &BackupLayout,
+    name: &NodeName,
+) -> Result<()> {
+    let has_limit = yaml_edit::get(&change.text(CLUSTER)?, &LIMIT_PATH).is_some();
+    let has_data = layout.data.iter().any(|it| it.nodes.contains(name));
+    let node = before.nodes.get(name);
+    let node = node.filter(|it| !it.has_role(STORE) && !it.has_role("swarm"));
+    let Some(node) = node.filter(|_| has_limit && !has_data) else {
+        return Ok(());
+    };
+    let path = ["vars", BACKUPS, DISK_PERCENT];
+    change.edit(&node.file, |text| match yaml_edit::get(text, &path) {
+        Some(_) => Ok(text.to_owned()),
+        None => yaml_edit::set(text, &path, "100"),
+    })
 }
 
 /// Removes `backups: with-first-data`.
