@@ -120,7 +120,7 @@ super::codes! {
     NO_FAILOVER = "WL166", "a name that does not fail over",
         "With `edge.aliases` the hosts of sites are aliases of DNS failover names, which omit a node while it is down. DNS allows no alias at the apex of a zone, beside other records of the same name, or as the target of an MX, NS or SRV record. Such a host keeps the addresses of all edge nodes, unless the zone is unsigned and all its name servers have the role `dns-failover`. Browsers try the next address after a while; other clients may fail.";
     STACK_BACKUP = "WL167", "data of a stack without a reliable backup",
-        "Backups dump PostgreSQL, MariaDB and MySQL. The files of other databases are copied while the server writes, and may not be restorable: add a service with the same image, `x-schedule` and `depends_on` that writes a dump to a volume. System paths and volumes with their own driver or file system, such as NFS, are not backed up.";
+        "System paths and volumes with their own driver or file system, such as NFS, are not backed up. Neither is the data of a node without the component `backups`.";
     REVOKED_KEY = "WL168", "a revoked age key, or a damaged record of revocations",
         "`keys/revoked.md` lists the keys that `windlass revoke` has removed. Whoever has a revoked age key could read every secret that is encrypted for it, so it never becomes a recipient again: create a new key. Each item of the list has a time in UTC, a key's fingerprint or `age1…`, and any remark.";
     SECRET_IN_CLEAR = "WL170", "a secret that is not encrypted",

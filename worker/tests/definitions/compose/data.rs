@@ -192,18 +192,9 @@ fn a_project_name_that_would_name_the_volumes_is_reported() {
 }
 
 #[test]
-fn a_database_that_backups_only_copy_gets_a_dump_to_paste() {
+fn a_database_in_a_volume_needs_no_dump_of_its_own() {
     let mongo = backed_up(database("mongo:7", "'v:/data/db'", ""));
-    assert_only(&mongo, "warning WL167", "while MongoDB writes");
-    let found = findings(&mongo);
-    let dump = found
-        .split('`')
-        .find(|part| part.starts_with("db-dump:"))
-        .unwrap();
-    assert_eq!(
-        findings(&mongo.edited(FILE, "services:", &format!("services:\n  {dump}"))),
-        ""
-    );
+    assert_eq!(findings(&mongo), "");
     assert_eq!(
         findings(&backed_up(database("mysql:8", "'v:/var/lib/mysql'", ""))),
         ""
