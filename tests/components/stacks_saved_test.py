@@ -156,6 +156,13 @@ class Saving(Folders):
         saved.save_ended()
         self.assertEqual(os.listdir(saved.ROOT), [saved.EXAMINED])
 
+    def test_a_container_with_data_is_stopped_and_saved_before_docker_stops(self):
+        self.listed["State"] = "running"
+        with mock.patch.object(saved.docker, "request") as request:
+            request.return_value.read.side_effect = lambda: self.listed.update(State="exited")
+            saved.stop_and_save()
+        self.assertEqual([data.finding for data in saved.copies()], [DATABASE])
+
     def test_a_failure_is_raised_and_tried_again(self):
         with mock.patch.object(os, "link", side_effect=OSError(28, "No space left", "jane.jpg")):
             self.assertRaisesRegex(StepError, "^shop: the data of web cannot be saved: No space left$", saved.save_ended)

@@ -140,8 +140,11 @@ files:
       [Unit]
       Wants=windlass-stacks-images.socket
       [Service]
-      # Whoever has restarted Docker may delete the ended containers next.
+      # After a power cut, the repair of the swarm may delete the ended containers next.
       ExecStartPost=-/usr/bin/timeout 300 /usr/local/sbin/windlass-stacks save-ended
+      # Docker deletes Swarm's containers when it stops.
+      ExecStop=-/usr/local/sbin/windlass-stacks stop-and-save
+      TimeoutStopSec=5min
   - { path: /etc/systemd/system/windlass-stacks.service, source: windlass-stacks.service }
   - { path: /etc/windlass/stacks/node.json, template: node.json.tera }
   - { path: /etc/windlass/stacks/sites.json, template: sites.json.tera }

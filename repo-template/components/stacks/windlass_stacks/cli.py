@@ -43,7 +43,7 @@ def _parser() -> argparse.ArgumentParser:
     verbs = parser.add_subparsers(dest="verb", required=True)
     for verb in (*STEPS, "check", "drain", "undrain", "follow", "serve-images", "move-input", "move-step", "await-edges"):
         verbs.add_parser(verb)
-    for verb in ("volumes", "save-ended", "may-restart", "recover-step"):
+    for verb in ("volumes", "save-ended", "stop-and-save", "may-restart", "recover-step"):
         verbs.add_parser(verb)
     recovery = verbs.add_parser("recover-plan")
     recovery.add_argument("stack")
@@ -184,6 +184,8 @@ def _run(arguments: argparse.Namespace) -> int:
                 consent.give(arguments.stack, keep.refusal_keys(), alerts.to_accept(arguments.stack))
         case "save-ended":
             saved.save_ended()
+        case "stop-and-save":
+            print(saved.stop_and_save())
         case "may-restart":
             if obstacle := alerts.obstacle_to_restart():
                 print(obstacle)

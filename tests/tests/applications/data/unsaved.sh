@@ -87,11 +87,8 @@ END
 said=$(windlass run upgrades now --node vps2 2>&1) || fail "$said"
 names 'packages upgraded: 1; kept back:' docker.io containerd 'restarts are postponed' 'windlass run stacks move blog'
 is 2 on vps2 "dpkg-query -W -f '\${Version}' widget"
-fails windlass run upgrades reboot --node vps2 --yes
-names 'nothing was changed' 'windlass run stacks move blog'
 is "$before" containers vps2
-on vps2 'rm /run/reboot-required; : >/srv/mirror/Packages'
-windlass run upgrades now --node vps2
+on vps2 'rm /run/reboot-required; : >/srv/mirror/Packages; apt-get update'
 
 step "a removal saves the files, and clean does not offer them"
 mv stacks/album ..
@@ -117,6 +114,7 @@ is $'first\nsecond' inside vps2 album 'cat /app/media/a /app/media/b'
 step "a restart of Docker and a crash save the database, and nothing that is accepted"
 before=$(containers vps2 blog)
 on vps2 "systemctl restart docker && ls $saved/blog/*/files/db.sqlite3-wal"
+eventually on vps2 'docker node ls'
 eventually runs_anew vps2 blog "$before"
 sql /db.sqlite3 'INSERT INTO posts VALUES ("tuesday")'
 before=$(containers vps2 blog)
@@ -138,8 +136,16 @@ recover blog "copy=web-$before-1"
 is tuesday sql /data/db.sqlite3 'SELECT day FROM posts'
 windlass clean "$saved/blog/web-$before-1" --yes
 
-step "a node that loses the component saves its files"
+step "the pause of a restore saves the files"
+inside vps2 album 'mkdir /attachments; echo paused >/attachments/c'
+id=$(on vps1 "docker service inspect -f '{{.ID}}' \$(docker service ls -qf name=album)")
+on vps1 "windlass-stacks pause $id && windlass-stacks resume $id"
+is paused on vps2 "cat $saved/album/*/files/c"
+
+step "a reboot is refused, and a node that loses the component saves its files"
 inside vps2 blog 'mkdir /attachments; echo last >/attachments/a'
+fails windlass run upgrades reboot --node vps2 --yes
+names 'nothing was changed' 'windlass run stacks move blog'
 rm -r components/stacks stacks
 sed -i /^components:/d cluster.yaml
 roll

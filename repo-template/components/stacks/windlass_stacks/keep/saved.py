@@ -1,12 +1,14 @@
 """Saves the data of this node's ended containers, before Swarm deletes them.
 
-Swarm keeps the last few containers of a service after a crash, a reboot or an update, so `follow` is in time for those. It
-deletes them at once when their service is removed or scaled to zero, so `services.save_data` comes before that.
+Swarm keeps the last few containers of a service after a crash, a power cut or an update, so `follow` is in time for those. It
+deletes them at once when their service is removed or scaled to zero, so `services.save_data` comes before that. It also
+deletes all of them when Docker stops in order, so `stop_and_save` comes before that.
 """
 
 import http.client
 import json
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import asdict, replace
 from datetime import datetime
@@ -36,6 +38,7 @@ LOCK = "/run/windlass-stacks.saving"
 SWARM_SERVICE = "com.docker.swarm.service.id"
 # Seconds after which a failure is tried again, and after which `follow` looks without an event.
 RETRY, RELIST = 10, 600
+STOPS_AT_ONCE = 32
 
 
 def folder_of(data: Data) -> Path:
@@ -197,10 +200,16 @@ def forget(container: str, path: str) -> None:
                 delete(data)
 
 
-def stop_and_save() -> str:
-    """For a node that leaves: its services are removed next, and its definitions are gone. Returns what to tell the owner."""
-    for container in {data.container for data in live()}:
+def _stop(container: str) -> None:
+    # It may be gone already, which must not keep the others from being saved.
+    with suppress(DockerError):
         docker.request("POST", f"/containers/{container}/stop", timeout=None).read()
+
+
+def stop_and_save() -> str:
+    """Before Docker stops, or the node loses its services. Needs neither quorum nor definitions. Returns a line for the owner."""
+    with ThreadPoolExecutor(STOPS_AT_ONCE) as pool:
+        list(pool.map(_stop, {data.container for data in live()}))
     save_ended()
     return f"data from outside volumes is saved in {ROOT}" if copies() else ""
 
