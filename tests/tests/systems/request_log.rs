@@ -61,7 +61,7 @@ fn requests_are_counted_beside_rsyslog_and_missing_ones_are_reported() -> Result
     visit(&lab, &cluster, 20)?;
     let missing = ["Requests at vps1 are missing", "did not reach"];
     cluster.says(&["traffic"])?.ended(1).names(&missing);
-    cluster.append("sites/www.yaml", "timeout: 30s\n")?;
+    cluster.append("sites/www.yaml", "backend: balance\n")?;
     cluster.commit("Change the site")?;
     let report = cluster.says(&["roll", "--yes"])?.ended(0);
     report.names(&["Rolled out", missing[0]]);
