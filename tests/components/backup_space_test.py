@@ -164,3 +164,9 @@ class Pulls(unittest.TestCase):
         machine.restore()
         self.assertEqual(sorted(os.listdir(machine.data)), ["changing", "constant"])
         machine.ok("./program pull")
+
+    def test_a_rewritten_log_of_redis_is_no_loss(self) -> None:
+        machine = Machine(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        machine.ok("mkdir data/appendonlydir; head -c 4M /dev/zero >data/appendonlydir/1.incr.aof; ./program pull")
+        machine.ok("echo short >data/appendonlydir/1.incr.aof; ./program pull; ./program losses")
+        self.assertIn("shrank", machine.fails("rm -r data/appendonlydir; ./program pull; ./program losses"))

@@ -3,6 +3,7 @@
 import errno
 import io
 import json
+import re
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -25,6 +26,7 @@ from .connection import connect
 from .store import Series, Snapshot
 
 ANSWER_SECONDS = 30
+REDIS_FILE = re.compile(r"appendonlydir|.*\.(aof|rdb)")
 
 
 def room(node: str, kind: str = "galera") -> int | None:
@@ -124,6 +126,9 @@ def _fetch(dataset: Dataset, node: str) -> str:
             if source.read(1):
                 raise Failure("the sender's data is malformed")
         facts = {"node": node, "origin": str(header["origin"])[:100], "size": _data_size(dataset, folder / "files", total)}
+        # Redis rewrites its log whenever that has doubled, and a queue drains.
+        if all(REDIS_FILE.fullmatch(path.name) for path in (folder / "files").glob("*")):
+            facts["may_shrink"] = True
         save_json(folder / "snapshot.json", facts | {"may_thin": True})
         # Named by its end, so that it holds nothing later than its name says.
         publish(folder, stamp(time.time()))

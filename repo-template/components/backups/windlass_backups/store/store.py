@@ -88,6 +88,8 @@ class Measurement:
     snapshot: Snapshot
     size: int
     origin: str
+    # Only becoming empty is a loss then.
+    may_shrink: bool = False
 
 
 @dataclass(frozen=True)
@@ -129,7 +131,7 @@ def find_losses(measurements: list[Measurement]) -> list[Loss]:
         peak = max(peak, before.size)
         if peak and before.origin != after.origin and not _was_shared(before, after):
             found.append(Loss(before.snapshot, after.snapshot, StartedAnew()))
-        elif after.size < peak / 2 and (peak >= SIGNIFICANT or not after.size):
+        elif after.size < peak / 2 and ((peak >= SIGNIFICANT and not after.may_shrink) or not after.size):
             found.append(Loss(before.snapshot, after.snapshot, Shrank(peak, after.size)))
         else:
             continue
@@ -178,7 +180,7 @@ class Series:
         # Repacking can halve a Git repository.
         if len(snapshots) < 2 or self.name == GIT:
             return []
-        return find_losses([Measurement(snapshot, snapshot.facts["size"], snapshot.facts["origin"]) for snapshot in snapshots])
+        return find_losses([Measurement(it, it.facts["size"], it.facts["origin"], "may_shrink" in it.facts) for it in snapshots])
 
     def accept(self, losses: list[Loss]) -> int:
         """Ends their alert. Returns the time until which the last snapshot before each loss is kept."""
