@@ -335,10 +335,10 @@ doubt_a_key_from_an_empty_variable() {
 
 doubt_several_variables_with_one_command() {
     image 'COPY . .' "ENV HASH_SALT ''"
-    echo 'services: { web: { build: ., environment: [DEBUG=true, SMTP_HOST=mailpit, S3_URL=https://s3.example.com] } }' >shop/compose.yaml
-    add shop --password
-    said '`windlass app env shop DEBUG=false S3_URL=VALUE SMTP_HOST=VALUE --secret HASH_SALT`'
-    HASH_SALT=hunter windlass app env shop DEBUG=false S3_URL=https://s3.shop.net SMTP_HOST=mail.shop.net --secret HASH_SALT
+    echo 'services: { web: { build: ., environment: [SMTP_DEBUG=true, SMTP_HOST=mailpit, S3_URL=https://s3.example.com] } }' >shop/compose.yaml
+    add shop
+    said '`windlass app env shop S3_URL=VALUE SMTP_DEBUG=false SMTP_HOST=VALUE --secret HASH_SALT`'
+    HASH_SALT=hunter windlass app env shop SMTP_DEBUG=false S3_URL=https://s3.shop.net SMTP_HOST=mail.shop.net --secret HASH_SALT
     compose 'DEBUG' mail.shop.net '${shop_hash_salt}'
     lacks mailpit
 }

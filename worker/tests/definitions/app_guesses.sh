@@ -79,6 +79,7 @@ guess_rails() {
     again
     sed -i s/storage/db/ shop/config/database.yml
     put shop/db/schema.rb
+    git -C shop add db
     add shop
     compose 'DATABASE_URL: "sqlite3:///data/production.sqlite3"' data:/data
     again

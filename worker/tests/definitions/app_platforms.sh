@@ -273,6 +273,7 @@ platform_names_what_its_files_leave_open() {
     rm -rf shop
     framework static
     touch shop/app.py
+    commit shop
     refused 'app.py shows that this is more than a static site' add shop
 }
 

@@ -195,30 +195,39 @@ django() {
 }
 # setting EXPRESSION [VARIABLE=VALUE]...: its value in Django's settings.
 setting() { (cd shop && env -i "${@:2}" /usr/bin/python3 -Bc "from shop.settings import *; print($1)"); }
-new_database="DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3', 'NAME': BASE_DIR / 'db.sqlite3'}}"
+with_https() {
+    printf '%s\n' 'acme: { authorities: [{ name: local, directory: "https://localhost/directory" }] }' \
+        'components: { haproxy: { vars: { acme_server: "10.0.0.1:8402" } } }' >>cluster/cluster.yaml
+    commit cluster
+}
+new_database="DATABASES = {'default': {
+    'ENGINE': 'django.db.backends.sqlite3',
+    'NAME': BASE_DIR / 'db.sqlite3'}}"
 
 unsafe_new_django_project() {
     django "SECRET_KEY = 'django-insecure-a\$b)c&|3k9'" 'DEBUG = True  # for now' 'ALLOWED_HOSTS = []' "$new_database"
     refused 'shop/settings.py:4: with DEBUG on' add shop
     said 'shop/settings.py:3: the key is in the code'
-    said 'shop/settings.py:6: the SQLite database is among the code'
+    said 'shop/settings.py:8: the SQLite database is among the code'
     unsaid insecure
     correct
     [ "$(setting 'DEBUG, SECRET_KEY, DATABASES["default"]["NAME"]')" = "False django-insecure-a\$b)c&|3k9 $(pwd -P)/shop/db.sqlite3" ]
-    [ "$(setting 'SECRET_KEY, DATABASES["default"]["NAME"]' SECRET_KEY=a SQLITE_PATH=/data/a)" = 'a /data/a' ]
+    [ "$(setting 'SECRET_KEY, *DATABASES["default"].values()' SECRET_KEY=a SQLITE_PATH=/data/a)" = 'a django.db.backends.sqlite3 /data/a' ]
     commit shop
     add shop
     unsaid 'warning: shop/settings.py'
     compose 'SQLITE_PATH: /data/db.sqlite3' data:/data 'SECRET_KEY: "${shop_secret_key_64}"' shop.example.org,localhost 'manage.py migrate'
     lacks DEBUG
     echo 'DEBUG = True' >>shop/shop/settings.py
-    refused 'shop/settings.py:8: with DEBUG on' release ./shop
+    refused 'shop/settings.py:10: with DEBUG on' release ./shop
+    with_https
     windlass app set shop --password
     release ./shop
 }
 
 unsafe_only_settings_that_are_in_force() {
     django 'DEBUG = True' 'SECRET_KEY = "known"' "$new_database"
+    with_https
     refused SQLite add shop --password --database postgres
     unsaid DEBUG
     printf '%s\n' 'from .settings import *' 'DEBUG = False' 'SECRET_KEY = os.environ["SECRET_KEY"]' \
@@ -272,7 +281,7 @@ unsafe_flask_and_express() {
 
 unsafe_sqlite_files_among_the_code() {
     image 'COPY . .'
-    refused '-e STORE=sqlite:////data/shop.db' add shop -e STORE=sqlite:///shop.db
+    refused '-e STORE=sqlite:////data/shop.db' add shop -e SQL_ENGINE=django.db.backends.sqlite3 -e STORE=sqlite:///shop.db
     correct
     compose data:/data
     again

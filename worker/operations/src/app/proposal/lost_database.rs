@@ -15,8 +15,8 @@ use crate::app::words::{find, is_match};
 /// The container's folder that the file moves to.
 pub(super) const FOLDER: &str = "/data";
 const PROBLEM: &str = "the SQLite database is among the code, so each restart would lose it";
-/// A relative path in quotes.
-const FILE: &str = r#"["'][\w.][\w./-]*\.(?:db|sqlite3?)["']"#;
+/// A relative path in quotes. With further dots, it would be a module such as `django.db.backends.sqlite3`.
+const FILE: &str = r#"["'](?:[\w.-]+/)*[\w-]+\.(?:db|sqlite3?)["']"#;
 
 pub(super) enum DatabaseFate {
     /// A variable puts it into `FOLDER`.
@@ -82,7 +82,7 @@ pub(super) fn settle(
 
 /// The edit keeps the present path as the default, so that a developer's own database stays in use.
 fn fault(line: &CodeLine) -> Option<CodeFault> {
-    if is_match(r"environ|getenv|\benv[.(]|ENV\b", &line.text) {
+    if is_match(r"environ|getenv|\benv[.(]|ENV\b|django\.db[^.]", &line.text) {
         return None;
     }
     let alone = format!(r"[(=:,] *({FILE})");

@@ -137,7 +137,8 @@ fn sqlite(project: &AppProject, application: &ProjectService) -> Option<CodeFact
     let arguments = words.map(|word| (&application.dockerfile, word));
     let variables = received.iter().map(|(name, value)| (name, value.as_str()));
     let named = variables.chain(arguments).find_map(|(name, value)| {
-        let file = find(SQLITE_FILE, value).filter(|_| !is_match("(?i)GEO|MAXMIND", name))?;
+        let file =
+            find(SQLITE_FILE, value).filter(|_| !is_match("(?i)ENGINE|GEO|HOST|MAXMIND", name))?;
         Some(CodeFact {
             topic: Topic::Sqlite,
             value: folder_of(Path::new(&file)).display().to_string(),

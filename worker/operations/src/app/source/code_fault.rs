@@ -71,6 +71,8 @@ impl CodeLine {
 /// and `is_clone` tells that the owner has another copy of it.
 pub(crate) fn explain(faults: &[CodeFault], root: &Path, is_clone: bool) -> (String, String) {
     let (mut list, mut files) = (String::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut faults = Vec::from_iter(faults);
+    faults.sort_by_key(|it| (it.line.file.clone(), it.line.number));
     for fault in faults {
         let CodeLine { file, number, .. } = &fault.line;
         let _ = writeln!(
