@@ -13,12 +13,12 @@ finds() { shows windlass app logs shop "${@:2}" && [[ $said == *"$1"* ]]; }
 set_key() { printf %s "$1" | windlass secret set key; }
 # say SERVICE ARGUMENT...: the output of say.sh becomes that of the service's container on vps2.
 say() { on vps2 "windlass-stacks exec shop $1 sh -c 'sh /say.sh ${*:2} >/proc/1/fd/1 2>/proc/1/fd/2'" </dev/null; }
-# Docker waits two seconds for the rest of the output, so the end of a command falls into one of these pauses.
-slowly() { while sleep 4 && head -c 4000000 >../part && [ -s ../part ]; do cat ../part; done; }
+# lost COMMAND: the bytes that a reader misses if it pauses for longer than Docker waits after the end of fill.sh.
+lost() { on vps2 "received=\$($1 sh /fill.sh 2>printed | { head -c 1; sleep 10; cat; } | wc -c); echo \$((\$(cat printed) - received))" </dev/null; }
 
 set_up 'deadline: 60s'
 image postgres postgres:15 'USER postgres' 'CMD ["/start"]' 'VOLUME /var/lib/postgresql/data'
-image postgres app:1
+image postgres app:1 'USER postgres'
 on vps1 'tar c images' | on vps2 'tar x'
 set_key first-k3y-välue-tail
 stack shop <<'END'
@@ -27,7 +27,7 @@ x-app: &app
   init: true
   command: sleep 9999
   environment: { KEY: "${key}" }
-  volumes: ["./say.sh:/say.sh:ro"]
+  volumes: ["./say.sh:/say.sh:ro", "./fill.sh:/fill.sh:ro"]
 services:
   pg:
     image: REGISTRY/postgres:15
@@ -46,17 +46,24 @@ printf "%$((16384 - $2 - ${#1} - 1))s%s %s" '' "$1" "$KEY"
 [ -t 1 ] || { sleep 1; echo "between $1" >&2; sleep 1; }
 printf ' \033[31mОшибка\033[0m:\tdisk full\n'
 END
+cat >stacks/shop/fill.sh <<'END'
+# Prints until its output is full, and then ends with the number of bytes on standard error.
+busybox timeout -s KILL 5 sh -c 'n=0; while printf %4000s .; do echo $((n += 4000)) >>/tmp/printed.$0; done' $$ 2>/dev/null
+busybox tail -n 1 /tmp/printed.$$ >&2
+END
 roll
 
 step "commands pass every byte, also to a slow reader"
 { head -c 7000000 /dev/urandom; printf 'first-k3y-välue-tail\r\n\xff\0'; head -c 7000000 /dev/urandom; } >../bytes
 for verb in exec run; do
-    windlass -q app $verb shop plain -- sh -c 'cat >/tmp/bytes; cat /tmp/bytes >&2; cat /tmp/bytes' <../bytes 2>../errors | slowly >../output
+    windlass -q app $verb shop plain -- sh -c 'cat >/tmp/bytes; cat /tmp/bytes >&2; cat /tmp/bytes' <../bytes 2>../errors >../output
     cmp ../bytes ../output || fail "app $verb altered standard output"
     cmp ../bytes ../errors || fail "app $verb altered standard error"
     is 7 eval "windlass app $verb shop plain -- sh -c 'exit 7' </dev/null; echo \$?"
     is y eval "windlass app $verb shop plain -- busybox yes </dev/null 2>/dev/null | head -n 1"
 done
+is 0 lost 'windlass-stacks exec shop plain'
+is 0 lost 'windlass-stacks run shop plain false'
 shows script -qec "$PROGRAM app exec shop plain -- sh -c 'test -t 1 && echo \$KEY'" /dev/null </dev/null
 names first-k3y-välue-tail
 shows script -qec "$PROGRAM -q app exec shop plain -- sh -c 'echo \$KEY >&2' 2>../errors" /dev/null </dev/null
