@@ -234,7 +234,7 @@ sync_of_images_without_a_recorded_base() {
     compose acme/shop:2
     echo '    command: [serve, --password, hunter]' >>shop/compose.yaml
     commit shop
-    refused 'command: (hidden)' app sync ./shop
+    refused 'command: (hidden, with ${shop_web_password})' app sync ./shop
     echo '    privileged: true' >>shop/compose.yaml
     commit shop
     refused privileged app sync ./shop --yes
