@@ -75,6 +75,8 @@ def _run(arguments: list[str]) -> int:
         case ["needs-restart"]:
             return 0 if engines.OUTDATED.exists() or defaults.needs_restart(MEMBER) else 1
         case ["record"]:
+            # The first member may not have been ready for writes at its start.
+            engines.mark(CLUSTER)
             defaults.record(CLUSTER)
         case ["warn"]:
             defaults.warn(MEMBER)

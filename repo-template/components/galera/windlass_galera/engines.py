@@ -54,9 +54,13 @@ def options(earlier: list[str]) -> list[str]:
     return [] if _read() is Policy.ANY else [line for line in OPTIONS if setting(line) not in map(setting, earlier)]
 
 
-def follow(member: Server, cluster: Server) -> None:
+def mark(cluster: Server) -> None:
     if _read() is Policy.TO_MARK:
         cluster.run(f"CREATE TABLE IF NOT EXISTS {MARK.sql} (id INT PRIMARY KEY) ENGINE = InnoDB")
+
+
+def follow(member: Server, cluster: Server) -> None:
+    mark(cluster)
     is_marked = member.has(MARK)
     if is_marked == (_read() is Policy.ANY):
         OUTDATED.touch()
