@@ -7,7 +7,7 @@ use windlass_model::model::names::Label;
 use windlass_model::shell::shell_quote;
 use windlass_render::render::RequestCounter;
 
-use super::gaps::CountLoss;
+use super::loss::CountLoss;
 use super::route::RequestRoute;
 use super::sums::{RequestSums, RouteSums};
 use super::tally::Tally;

@@ -1,57 +1,17 @@
 //! The periods in which an edge's counts are too low, because its log lacks requests.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::ops::Range;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
 
+use super::loss::CountLoss;
 use super::slots::Resolution;
 
 /// Seconds between two losses that belong to one gap. A busy edge loses lines in bursts.
 const LONGEST_PAUSE: i64 = 2 * 60;
 const MOST_GAPS: usize = 500;
-
-/// Why requests are missing from an edge's log.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "kebab-case")]
-pub enum CountLoss {
-    OwnLog,
-    RateLimit,
-    Overload,
-    NotLogged,
-    Expired,
-}
-
-impl CountLoss {
-    /// Reads the counter's word.
-    pub(super) fn parse(word: &str) -> Option<Self> {
-        match word {
-            "own-log" => Some(Self::OwnLog),
-            "rate-limit" => Some(Self::RateLimit),
-            "overload" => Some(Self::Overload),
-            "not-logged" => Some(Self::NotLogged),
-            "expired" => Some(Self::Expired),
-            _ => None,
-        }
-    }
-}
-
-impl fmt::Display for CountLoss {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::OwnLog => "a site's frontend line turns HAProxy's log off, or changes its format",
-            Self::RateLimit => "HAProxy's log exceeded journald's rate limit",
-            Self::Overload => "journald was too slow for HAProxy's log",
-            Self::NotLogged => "HAProxy's log did not reach the journal",
-            Self::Expired => "the journal does not go back that far",
-        })
-    }
-}
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CountGap {

@@ -6,6 +6,7 @@
 mod counter;
 mod gaps;
 mod gate;
+mod loss;
 mod rise;
 mod route;
 #[cfg(test)]
@@ -20,8 +21,9 @@ mod verdict;
 mod watch;
 
 pub use counter::{CountQuery, CountedRow, EdgeCount};
-pub use gaps::{CountGap, CountGaps, CountLoss};
+pub use gaps::{CountGap, CountGaps};
 pub use gate::{GatedSite, TrafficGate, is_return, lineage};
+pub use loss::CountLoss;
 pub use rise::Rise;
 pub use route::{RequestRoute, RouteScope};
 pub use slots::{Resolution, TrafficSlot, next_page};
