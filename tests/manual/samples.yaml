@@ -20,6 +20,7 @@
 - { page: docs/compose.md, names: .+, checked_by: worker/tests/definitions/compose/translation.rs }
 - { page: docs/notifications.md, names: notify.yaml, checked_by: worker/service/src/notify/tests/config.rs }
 - { names: prometheus.yml, checked_by: tests/manual/prometheus_samples.py }
+- { page: docs/haproxy.md, begins: "vars:", checked_by: tests/components/edge_targets.py }
 - { page: docs/ci.md, names: .github/workflows/roll.yaml, unchecked: It is a file of GitHub Actions. }
 
 # Without a file name
