@@ -45,7 +45,7 @@ offers:
   python_imports: [{ package: windlass_lib }]
   supported_engines: [{ engine: mariadb }, { engine: postgresql }]
   # A rebuild then creates the stacks paused, and `restore-lost` starts them.
-  stack_restorers: [{ when: '"swarm" in node.roles', task: restore-lost }]
+  stack_restorers: [{ when: '"backup-store" in node.roles', task: restore-lost }]
   binary_logs: [{ when: &galera '"galera" in node.roles', purpose: backups }]
   backup_folders: [{ each: folder in vars.folders, name: "{{ folder.key }}", path: "{{ folder.value }}" }]
   backup_exclusions: [{ each: pattern in vars.exclude, pattern: "{{ pattern }}" }]

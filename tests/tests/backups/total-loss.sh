@@ -154,9 +154,9 @@ rebuild_the_site() {
     # The wiki keeps neither the data nor the certificate from the shop.
     fails windlass "${rebuild[@]}"
     says 'The certificates need these records' 'failed to build on vps1' 'Restored shop' 'The rebuild is unfinished'
-    says 'shop: web waits for the restore'
-    # Its migration and its site have started only with the restored data.
-    same "$(sed -n 's/.*\(Restored shop\|shop: running migrate\|shop: starting web\).*/\1/p' "$said" | xargs)" 'Restored shop shop: running migrate'
+    on vps1 'journalctl -t windlass-stacks -o cat | grep -F "shop: web waits for the restore"' </dev/null
+    # Its migration has run only on the restored data.
+    same "$(sed -n 's/.*\(Restored shop\|shop: running migrate\).*/\1/p' "$said" | xargs)" 'Restored shop shop: running migrate'
     fails windlass run backup-offsite copy
     says 'nothing is copied until'
     eventually visit vps1 /
