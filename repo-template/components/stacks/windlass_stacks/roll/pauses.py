@@ -64,8 +64,10 @@ def pause(ids: list[str]) -> None:
         batch = [service for service in found if (service["Spec"]["Labels"][KIND] == "published") == is_published]
         for service in batch:
             if not _is_paused(service):
-                services.save_data(service)
-                services.apply(paused(service["Spec"]), service)
+                spec = paused(service["Spec"])
+                # Saving may stop the service. With the label, `resume` finds it even if this step ends there.
+                services.save_data(service | {"Spec": service["Spec"] | {"Labels": spec["Labels"]}})
+                services.apply(spec, service)
         for service in batch:
             await_stop(service)
 
