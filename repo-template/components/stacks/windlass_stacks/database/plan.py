@@ -173,7 +173,8 @@ def steps(move: DatabaseMove, stack: Stack, here: str, request: Request) -> Json
     (server,) = stack.select(move.server)
     others = [service for service in stack.services if service is not server and service.kind != "job"]
     starts = [step(Verb.START, service.nodes, service.name) for service in (server, *others)]
-    stopped = f"{stack.name} may be DOWN. Correct the error above, and run `windlass run stacks move-database {stack.name}`"
+    again = request.command(stack.name) + (f" sort={request.sort}" if request.sort else "")
+    stopped = f"{stack.name} may be DOWN. Correct the error above, and run `{again}`"
     group = {
         # An interrupted run may have stopped the server.
         "prepare": [starts[0], copy(Verb.TRY_SCHEMA), step(Verb.LIST_WRITERS, [here])],
