@@ -154,6 +154,7 @@ apply:
       python3 -m compileall -f -q --invalidation-mode checked-hash /usr/local/lib/windlass/windlass_postgresql
       /usr/local/sbin/windlass-postgresql reload
     finding: *error
+    timeout: 5m
   - *compile
   - *port
   # The unit switches over before it stops. A new member is copied first; the limit that counts is `stall_timeout`.
