@@ -52,6 +52,8 @@ wait_for_that_very_commit() {
 
     # The problem of one commit does not end the wait for its correction.
     echo A=b >work/.env && publish_work
+    waits 1 "Release shop $(short)"
+    echo API_TOKEN=hunter2hunter2 >>work/.env && publish_work
     waits 1 'may contain credentials'
     rm work/.env && publish_work
     waits 1 "Release shop $(short)"
