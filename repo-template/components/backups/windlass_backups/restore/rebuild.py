@@ -94,8 +94,8 @@ def _require_backups(rebuild: Rebuild, search: Search) -> None:
     was_only_store = rebuild.rejoining and all(name in rebuild.lost for name in settings("restore")["stores"])
     if rebuild.datasets() and not has_backups() and not was_only_store:
         raise Failure(
-            f"{store.root()} has no snapshot from before the loss. Mount its disk, start another store, or fetch an off-site copy. "
-            "If the backups are lost too, see `windlass help disaster-recovery`"
+            f"{store.root()} has no snapshot from before the loss. Mount its disk, start another store, "
+            "or fetch an off-site copy. If the backups are lost too, see `windlass help disaster-recovery`"
         )
 
 
