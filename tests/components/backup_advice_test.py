@@ -9,7 +9,7 @@ import time
 from unittest.mock import Mock, patch
 
 from backup_transfer_test import PULL, WithMachine
-from windlass_backups import system
+from windlass_backups import space, system
 from windlass_backups.servers import dumps, servers
 from windlass_backups.units import stamp
 
@@ -84,6 +84,7 @@ class Advice(WithMachine):
         folder, start = self.machine.root / "spool", time.time()
         facts = [{"time": start + second, "cluster": "1", "databases": []} for second in range(4)]
         server = {"connect": Mock(), "_dump_into": Mock(side_effect=facts), "_test": Mock()}
+        self.enterContext(patch.object(space, "settings", return_value={"disk_percent": 100}))
         with patch.multiple(servers, **server), patch.object(system, "RUN", self.machine.root), patch.dict(os.environ):
             for is_scheduled, expected in ((True, [0]), (False, [0, 1]), (False, [0, 2]), (True, [3])):
                 os.environ["INVOCATION_ID"] = "1"
