@@ -121,7 +121,11 @@ pub(super) fn coverage(session: &Session<'_>) -> Option<NotifyCoverage> {
         Err(_) => {}
     }
     let model = model::load(&snapshot).model;
-    Some(NotifyCoverage::read(&groups, model.as_deref(), &worker.state))
+    Some(NotifyCoverage::read(
+        &groups,
+        model.as_deref(),
+        &worker.state,
+    ))
 }
 
 /// For `status`, whose exit code it leaves alone.

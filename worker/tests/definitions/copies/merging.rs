@@ -100,8 +100,7 @@ fn what_git_could_not_restore_stops_the_whole_update() {
     checkout.refuses(update, "components/sshd has uncommitted changes");
     checkout.sh("git checkout -q .; echo mine >components/sshd/notes.txt");
     checkout.refuses(update, "components/sshd has uncommitted changes");
-    checkout
-        .sh("cd components/sshd; mv notes.txt 00-windlass.conf; echo '00-*' >../../.gitignore");
+    checkout.sh("cd components/sshd; mv notes.txt 00-windlass.conf; echo '00-*' >../../.gitignore");
     checkout.refuses(update, "components/sshd/00-windlass.conf is in the way");
     checkout.sh("cd components/sshd; rm 00-windlass.conf; ln -s ../../cluster.yaml may-forward.sh");
     checkout.commit();
