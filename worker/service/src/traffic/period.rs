@@ -121,7 +121,9 @@ pub async fn summary(
         }
     }
     for (node, seen) in &observed.nodes {
-        let may_lack = counted.get(node).map_or(store.is_none(), |it| *it < end);
+        let may_lack = counted
+            .get(node)
+            .map_or_else(|| store.is_none(), |it| *it < end);
         if may_lack && let NodeObservation::Unreachable(why) | NodeObservation::Refused(why) = seen
         {
             unread.insert(node.clone(), why.clone());
