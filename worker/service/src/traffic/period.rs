@@ -120,10 +120,9 @@ pub async fn summary(
             Err(error) => drop(unread.insert(edge.node.clone(), format!("{error:#}"))),
         }
     }
+    let has_no_store = store.is_none();
     for (node, seen) in &observed.nodes {
-        let may_lack = counted
-            .get(node)
-            .map_or_else(|| store.is_none(), |it| *it < end);
+        let may_lack = counted.get(node).map_or(has_no_store, |it| *it < end);
         if may_lack && let NodeObservation::Unreachable(why) | NodeObservation::Refused(why) = seen
         {
             unread.insert(node.clone(), why.clone());
