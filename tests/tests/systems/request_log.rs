@@ -57,7 +57,8 @@ fn requests_are_counted_beside_rsyslog_and_missing_ones_are_reported() -> Result
     cluster.commit("Log as the package does")?;
     roll(&cluster)?;
 
-    edge.sh("systemctl restart rsyslog")?;
+    // The image disables rsyslog, which removes the alias through which journald forwards to it.
+    edge.sh("systemctl enable rsyslog && systemctl restart rsyslog")?;
     visit(&lab, &cluster, 20)?;
     let missing = ["Requests at vps1 are missing", "did not reach"];
     cluster.says(&["traffic"])?.ended(1).names(&missing);
