@@ -50,6 +50,12 @@ fn what_721128ce_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()>
     read(&Archive::of_applications("721128ce"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_dd6744a6_left_of_stacks_and_backups_runs_and_is_restored() -> Result<()> {
+    read(&Archive::of_applications("dd6744a6"))
+}
+
 /// Without `RELEASE` it only proves that the next release can be recorded.
 #[test]
 #[ignore = "lab: needs root"]

@@ -61,6 +61,18 @@ fn what_721128ce_left_in_a_message_is_the_baseline() -> Result<()> {
     in_message(&Archive::of("721128ce"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_dd6744a6_left_in_the_journal_is_the_baseline() -> Result<()> {
+    in_journal(&Archive::of("dd6744a6"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_dd6744a6_left_in_a_message_is_the_baseline() -> Result<()> {
+    in_message(&Archive::of("dd6744a6"))
+}
+
 pub(super) fn in_journal(archive: &Archive) -> Result<()> {
     let mut place = StoredClusterFixture::restore_from(archive, IN_JOURNAL)?;
     place.configure_with("demo", KEY_FOLDERS)?;

@@ -38,6 +38,12 @@ fn what_721128ce_left_of_a_followed_application_is_followed_on() -> Result<()> {
     read(&Archive::of_followed("721128ce"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_dd6744a6_left_of_a_followed_application_is_followed_on() -> Result<()> {
+    read(&Archive::of_followed("dd6744a6"))
+}
+
 /// Without `RELEASE` it only proves that the next release can be recorded.
 #[test]
 #[ignore = "lab: needs root"]

@@ -80,6 +80,18 @@ fn what_721128ce_left_at_the_broker_is_carried_out() -> Result<()> {
     queued(&Archive::of("721128ce"))
 }
 
+#[test]
+#[ignore = "lab: needs root"]
+fn what_dd6744a6_left_at_rest_is_read_and_rolled_on() -> Result<()> {
+    at_rest(&Archive::of("dd6744a6"))
+}
+
+#[test]
+#[ignore = "lab: needs root"]
+fn what_dd6744a6_left_at_the_broker_is_carried_out() -> Result<()> {
+    queued(&Archive::of("dd6744a6"))
+}
+
 pub(super) fn at_rest(archive: &Archive) -> Result<()> {
     let mut place = StoredClusterFixture::restore_from(archive, "at-rest")?;
     let proxy = place.lab().host_ip();
