@@ -60,10 +60,9 @@ suites:
       - windlass-service
       - windlass-operations
       - windlass-cli
-      - "windlass-core::integration components_doc::"
-      - "windlass-core::integration regressions::"
-      - "windlass-core::integration schemas::"
-      - "windlass-core::integration template::"
+      - "windlass::integration components_doc::"
+      - "windlass::integration regressions::"
+      - "windlass::integration template::"
       - windlass-tests
       - "windlass-tests::e2e architecture::"
       - windlass-tests::bin/suites
@@ -103,7 +102,10 @@ suites:
       - tests/shellcheck/
       - tests/tests/components.rs
       - tests/tests/main.rs
-      - worker/core/
+      - worker/tests/components_doc.rs
+      - worker/tests/regressions
+      - worker/tests/snapshots/
+      - worker/tests/template
       - worker/tests/main.rs
       - worker/tests/manual.rs
       - worker/tests/schemas.rs
@@ -164,14 +166,14 @@ suites:
     needs: [restic, scripts]
     tests:
       - "windlass-adapters check::runner::tests::hostile::a_fork_bomb_"
-      - "windlass-core::integration regressions::harmful_"
-      - "windlass-core::integration regressions::names"
-      - "windlass-core::integration regressions::ports"
-      - "windlass-core::integration regressions::published_"
-      - "windlass-core::integration regressions::warnings_"
-      - "windlass-core::integration template::a_role_whose_"
-      - "windlass-core::integration template::refusals::a_value_of_"
-      - "windlass-core::integration template::refusals::where_"
+      - "windlass::integration regressions::harmful_"
+      - "windlass::integration regressions::names"
+      - "windlass::integration regressions::ports"
+      - "windlass::integration regressions::published_"
+      - "windlass::integration regressions::warnings_"
+      - "windlass::integration template::a_role_whose_"
+      - "windlass::integration template::refusals::a_value_of_"
+      - "windlass::integration template::refusals::where_"
       - "windlass-engine members::search::"
       - "windlass-engine releases::simulation::tests::ten_thousand_"
       - "windlass-engine roll::tests::exhaustive::"
@@ -222,7 +224,8 @@ suites:
       - worker/adapters/src/check/
       - worker/adapters/src/forge/
       - worker/catalog/
-      - worker/core/tests/
+      - worker/tests/regressions
+      - worker/tests/template
       - worker/engine/src/
       - worker/model/src/
       - worker/operations/src/copies/

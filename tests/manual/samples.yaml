@@ -16,7 +16,7 @@
 
 # Not checked here
 - { page: docs/recipes.md, names: (certificates|forwards|nodes|sites|zones)/.+, checked_by: worker/tests/definitions/recipes.rs }
-- { page: docs/components.md, names: components/.+, checked_by: worker/core/tests/components_doc.rs }
+- { page: docs/components.md, names: components/.+, checked_by: worker/tests/components_doc.rs }
 - { page: docs/compose.md, names: .+, checked_by: worker/tests/definitions/compose/translation.rs }
 - { page: docs/notifications.md, names: notify.yaml, checked_by: worker/service/src/notify/tests/config.rs }
 - { names: prometheus.yml, checked_by: tests/manual/prometheus_samples.py }

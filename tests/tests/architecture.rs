@@ -55,16 +55,7 @@ const MODULE_ORDER: [(&str, &[&[&str]]); 4] = [
 ];
 
 /// These convert the types of several rows, so only `no_files_need_each_other` orders their files.
-const UNORDERED: [&str; 2] = ["compat", "stored"];
-
-/// The files that may use a `compat` module, because a released signature or format passes through
-/// them.
-const COMPAT_EDGES: &[&str] = &[
-    // They store or publish an alert's kind under its released name.
-    "service/src/notify/changes.rs",
-    "service/src/web/metrics/clusters.rs",
-    "service/src/web/page/top.rs",
-];
+const UNORDERED: [&str; 1] = ["stored"];
 
 /// What a module of `adapters` or `service` may use of these two crates. Every adapter is listed.
 const MAY_USE: &[(&str, &[&str])] = &[
@@ -182,7 +173,7 @@ fn every_crate_has_its_place() {
     let entries = fs::read_dir(root().join("worker")).expect("a folder");
     let internal: BTreeSet<String> = entries
         .map(|entry| entry.expect("an entry"))
-        .filter(|entry| entry.path().join("Cargo.toml").is_file() && entry.file_name() != "core")
+        .filter(|entry| entry.path().join("Cargo.toml").is_file())
         .map(|entry| entry.file_name().display().to_string())
         .collect();
     assert_eq!(internal, CRATES.map(str::to_owned).into());
@@ -217,7 +208,6 @@ fn only_the_command_line_parses_arguments_and_uses_the_terminal() {
 fn the_sources_keep_their_rules() {
     in_the_pure_crates_data_flows_one_way();
     adapters_do_not_know_each_other();
-    only_the_edges_use_compat_modules();
     no_files_need_each_other();
     the_name_of_a_public_type_stands_for_one_thing();
     the_pure_crates_depend_on_nothing_that_does_io();
@@ -278,16 +268,6 @@ fn adapters_do_not_know_each_other() {
         }
     }
     assert!(broken.is_empty(), "{broken:#?}");
-}
-
-/// A `compat` module keeps released items that have a successor.
-fn only_the_edges_use_compat_modules() {
-    let is_compat = |module: &[String]| module.iter().any(|name| name == "compat");
-    let sources = Sources::product();
-    let mut uses = sources.uses();
-    uses.retain(|module, used| !is_compat(module) && used.iter().any(|used| is_compat(used)));
-    let users: BTreeSet<&str> = uses.keys().map(|module| sources.file(module)).collect();
-    assert_eq!(users, COMPAT_EDGES.iter().copied().collect());
 }
 
 /// This way a file can be read with those that it uses, and they without it.
@@ -376,7 +356,7 @@ fn the_pure_crates_depend_on_nothing_that_does_io() {
     assert!(broken.is_empty(), "{broken:#?}");
 }
 
-/// `ModelStacksExt` gives the others typed values, in which a misspelt key does not compile.
+/// `Model::stacks` gives the others typed values, in which a misspelt key does not compile.
 fn only_the_model_reads_stacks_as_json() {
     let files = Sources::product().files();
     let readers =

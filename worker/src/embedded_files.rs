@@ -1,5 +1,5 @@
 //! Embeds the starter and the manual. Whatever compiles this file is rebuilt when one of them
-//! changes, so `main.rs` has its own copy, and in test builds the library has none.
+//! changes, so it belongs to the program alone.
 
 use include_dir::{File, include_dir};
 use windlass_cli::BuiltInFiles;

@@ -2,13 +2,16 @@
 //! whole worker again.
 
 mod certificates;
+mod components_doc;
 mod daemon;
 mod definitions;
 mod endless;
 mod manual;
 mod page;
+mod regressions;
 mod schemas;
 mod starter_checks;
 mod surface;
+mod template;
 mod untrusted;
 mod zones;

@@ -1,16 +1,22 @@
-//! The committed schemas of the worker's configuration and output match the types, and there is no
-//! other file beside them.
+//! The committed schemas match the types, and there is no other file beside them. Otherwise editors
+//! would complete keys that the worker refuses.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+/// These have the starter's variables too, and `definitions` compares them.
+const WITH_VARIABLES: [&str; 5] = ["cluster", "node", "site", "forward", "zone"];
+
 #[test]
-fn the_worker_s_committed_schemas_are_current_and_no_file_is_left_over() {
+fn the_committed_schemas_are_current_and_no_file_is_left_over() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../schemas");
     let bless = std::env::var_os("BLESS").is_some();
     let mut stale = Vec::new();
-    for (name, schema) in windlass_service::schema::own() {
+    for (name, schema) in windlass_service::schema::all() {
+        if WITH_VARIABLES.contains(&name.trim_end_matches(".json")) {
+            continue;
+        }
         let current = serde_json::to_string_pretty(&schema).unwrap() + "\n";
         let file = folder.join(name);
         if bless {

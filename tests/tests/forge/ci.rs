@@ -1,6 +1,5 @@
 //! Which of a commit's CI jobs count for a followed branch.
 
-use windlass_adapters::forge::ForgeClientExt as _;
 use windlass_adapters::ports::forge::{ForgeError, ForgeWriter as _};
 use windlass_engine::follower::CiVerdict::{self, Absent, Blocked, Failed, Passed, Running};
 use windlass_report::preview::{CommitState, CommitStatus};

@@ -1,7 +1,6 @@
 //! Where a forge behaves otherwise than its interface suggests.
 
 use serde_json::json;
-use windlass_adapters::forge::ForgeClientExt as _;
 use windlass_adapters::ports::forge::{ForgeReader as _, ForgeWriter as _};
 use windlass_report::preview::{CommitState, CommitStatus, status_waiting};
 use windlass_tests::forge::{ForgeKind, Instead};

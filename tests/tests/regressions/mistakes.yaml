@@ -1,5 +1,5 @@
 # Changes that pass every check and gate, and do harm: one for each kind of probe. Cases about verdicts belong in
-# worker/core/tests/regressions. cases.rs explains the keys, edits.sh the commands.
+# worker/tests/regressions. cases.rs explains the keys, edits.sh the commands.
 # Each inner list is one commit, whose cases are independent of each other.
 
 - - name: a database open on IPv6

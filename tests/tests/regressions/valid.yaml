@@ -1,4 +1,4 @@
-# Changes that must raise no alarm, and that only real machines show. Cases about verdicts belong in worker/core/tests/regressions.
+# Changes that must raise no alarm, and that only real machines show. Cases about verdicts belong in worker/tests/regressions.
 # Each commit also undoes the one before it. The seed chooses the order, and $N from 10 to 99.
 # Each inner list is one commit, whose cases are independent of each other.
 

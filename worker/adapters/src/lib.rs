@@ -1,6 +1,4 @@
 //! One adapter for each outside system, and the traits that they implement.
-//!
-//! Internal to Windlass: only what `windlass` re-exports is stable.
 
 // What only the broker needs of the other modules stays in them.
 #![cfg_attr(

@@ -12,7 +12,6 @@ use windlass_adapters::store::accepted::Acceptance;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{Inventory, Plan, PlanningContext, base_commit};
-use windlass_engine::regression::ComparisonExt as _;
 use windlass_engine::roll::history::narrow_reasons;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
@@ -24,8 +23,8 @@ use windlass_service::deploy::{moved_nodes, renamed_cluster};
 use windlass_service::health::probe_visitors;
 use windlass_service::members::Wanted;
 use windlass_service::pipeline::plan::{self, PlanOptions};
-use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
-use windlass_service::roll::{Probes, ProbesExt as _, observe, traffic_gate};
+use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit};
+use windlass_service::roll::{Probes, observe, traffic_gate};
 use windlass_service::traffic::SiteVersions;
 
 use super::members::{self, Kept};

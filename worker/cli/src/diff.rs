@@ -24,7 +24,7 @@ use windlass_report::report::message::{Message, Step, Text};
 use windlass_report::report::terminal::Layout;
 use windlass_report::report::{alike, commands};
 use windlass_service::pipeline::offline_plan;
-use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
+use windlass_service::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use windlass_service::preview::added_findings::without_warnings_of;
 use windlass_service::preview::assemble;
 

@@ -7,15 +7,15 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use windlass_adapters::check::{Sandbox, SandboxExt as _, SandboxLimits, SandboxUnavailable};
-use windlass_adapters::node::{Nodes, NodesShellExt as _};
+use windlass_adapters::check::{Sandbox, SandboxLimits, SandboxUnavailable};
+use windlass_adapters::node::Nodes;
 use windlass_adapters::secrets::keys::{age_identity, has_terminal};
 use windlass_engine::observed::NodeObservation;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::reason::SecretRemedy;
-use windlass_model::release::{Bundle, CheckOn, ReleaseComponentExt as _};
+use windlass_model::release::{Bundle, CheckOn};
 use windlass_model::secrets::refusal;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::suitability::{self, Suitability};

@@ -11,7 +11,7 @@ use windlass_adapters::dns_client;
 use windlass_model::model::RecordType;
 use windlass_model::model::names::is_under;
 use windlass_operations::setup::dns_records::OwnerRecords;
-use windlass_service::acme::{DnsLookup, Resolver, ResolverExt as _};
+use windlass_service::acme::{DnsLookup, Resolver};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const SERVERS_AT_ONCE: usize = 4;

@@ -14,7 +14,7 @@ use windlass_operations::console::Console as _;
 use windlass_operations::setup::dns_records::{self, OwnerRecords};
 use windlass_report::report::doctor::DoctorCheck;
 use windlass_report::report::message::{Level, Message, Text};
-use windlass_service::acme::{DnsLookup, Resolver, ResolverExt as _};
+use windlass_service::acme::{DnsLookup, Resolver};
 
 use super::Exit;
 use super::doctor_delegation::{ParentAnswer, ask_parent, host};

@@ -1,6 +1,4 @@
 //! The command line: one file per command, one module that prints.
-//!
-//! Internal to Windlass: only what `windlass` re-exports is stable.
 
 mod adopt;
 mod app;
@@ -17,7 +15,6 @@ mod chained;
 mod check;
 mod clean;
 mod command_help;
-pub mod compat;
 mod component;
 mod db;
 mod diff;

@@ -21,7 +21,7 @@ use windlass_service::notify::committed::{self, CommittedTargets};
 use windlass_service::notify::coverage::NotifyCoverage;
 use windlass_service::notify::heartbeat;
 use windlass_service::notify::notification::Notification;
-use windlass_service::notify::targets::{KINDS, TargetConfigExt as _};
+use windlass_service::notify::targets::KINDS;
 
 use super::Exit;
 use super::options::ConfigArg;

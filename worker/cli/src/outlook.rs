@@ -13,7 +13,7 @@ use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::Step;
 use windlass_report::report::plan::{self, PlanSubject};
 use windlass_report::report::terminal::Layout;
-use windlass_service::pipeline::prepare::{RenderedCommit, RenderedCommitExt as _};
+use windlass_service::pipeline::prepare::RenderedCommit;
 
 use super::session::Session;
 

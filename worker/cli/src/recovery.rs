@@ -5,7 +5,7 @@ use anyhow::{bail, ensure};
 use jiff::Timestamp;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
-use windlass_engine::members::{AnswerWord, ComponentLook, ComponentLookResyncExt as _, Machines};
+use windlass_engine::members::{AnswerWord, ComponentLook, Machines};
 use windlass_engine::observed::{Observed, UnusableRelease};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::ReleaseTask;

@@ -1,8 +1,6 @@
 //! What `windlass bootstrap` and `windlass resync` say before they discard data.
 
-use windlass_engine::members::{
-    AnswerWord, ComponentLook, ComponentLookResyncExt as _, ResyncRefusal, Standing,
-};
+use windlass_engine::members::{AnswerWord, ComponentLook, ResyncRefusal, Standing};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_report::report::members::answers;
 use windlass_report::report::message::{Level, Message, Step, Text};

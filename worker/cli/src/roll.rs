@@ -9,7 +9,7 @@ use windlass_adapters::probe::NetProber;
 use windlass_adapters::store::Store;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{Plan, PlanValueExt as _};
+use windlass_engine::plan::Plan;
 use windlass_engine::roll::edited_lines::blame_edited_lines;
 use windlass_model::codes::plan::CANCELLED;
 use windlass_model::finding::{Finding, Findings};

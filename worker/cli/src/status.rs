@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use jiff::{Timestamp, Zoned};
 use tokio::sync::Mutex;
-use windlass_adapters::node::{Nodes, SshTarget, SshTargetExt as _};
+use windlass_adapters::node::{Nodes, SshTarget};
 use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Standing;
 use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::model::{self, Drift, Model};
 use windlass_operations::backup::coverage::{self, BackupShortfall};

@@ -4,7 +4,7 @@
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use windlass_engine::plan::Plan;
-use windlass_engine::roll::{RollState, RollStateExt as _, TurnPhase};
+use windlass_engine::roll::{RollState, TurnPhase};
 use windlass_model::ids::NodeName;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::interruption::BY_CTRL_C;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, bail};
 use jiff::{Timestamp, Zoned};
 use windlass_adapters::store::traffic::TrafficStore;
-use windlass_model::model::DefinedExt as _;
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::Text;
 use windlass_service::traffic::{self, TrafficPeriod};

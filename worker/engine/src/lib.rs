@@ -1,6 +1,4 @@
 //! Plans, the steps of a roll, membership, regressions and visitors' failures.
-//!
-//! Internal to Windlass: only what `windlass-core` re-exports is stable.
 
 pub mod acceptance;
 pub mod effects;

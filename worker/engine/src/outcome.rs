@@ -157,10 +157,7 @@ impl StuckNode {
     pub fn is_taken_over(&self) -> bool {
         matches!(self.reason(), StuckReason::TakenOver(_))
     }
-}
 
-#[easy_ext::ext(StuckNodeExt)]
-impl StuckNode {
     pub fn reason(&self) -> StuckReason<'_> {
         StuckReason::parse(&self.why)
     }
@@ -223,10 +220,7 @@ impl RollFailure {
         let what = self.what.strip_suffix(&on_node).unwrap_or(&self.what);
         format!("{what}{on_node}")
     }
-}
 
-#[easy_ext::ext(RollFailureExt)]
-impl RollFailure {
     /// Stored as a cancellation, so that earlier versions do not quarantine it either.
     pub fn waiting(node: &NodeName, message: &str) -> Self {
         Self::new(node, CANCEL, NotYet::STEP, message)
@@ -319,10 +313,7 @@ impl Outcome {
             Self::Stuck { .. } => "stuck",
         }
     }
-}
 
-#[easy_ext::ext(OutcomeExt)]
-impl Outcome {
     /// Whether it went back because an action cannot be done yet, or during an outage. The same is
     /// tried again later.
     pub fn waits_for_action(&self) -> bool {

@@ -1,7 +1,5 @@
 //! Turns the configuration of existing servers into definitions. Every line of the input either
 //! ends up in a definition or gets a note, so that nothing is lost unnoticed.
-//!
-//! Internal to Windlass: nothing here is stable.
 
 mod draft;
 mod haproxy;

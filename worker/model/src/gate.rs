@@ -114,7 +114,6 @@ pub enum Probe {
     Command { run: String, timeout: u32 },
 }
 
-#[easy_ext::ext(ProbeExt)]
 impl Probe {
     /// Whether it asks a service for clients, and not the machine itself.
     pub fn is_of_service(&self) -> bool {
@@ -237,10 +236,7 @@ impl HttpProbe {
             _ => false,
         }
     }
-}
 
-#[easy_ext::ext(HttpProbeExt)]
-impl HttpProbe {
     pub fn accepts(&self, status: u16) -> bool {
         let is_below = self.leeway.below.is_some_and(|limit| status < limit);
         self.status.contains(&status) || is_below && status != MISDIRECTED

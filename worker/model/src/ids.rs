@@ -34,7 +34,6 @@ fn check_label(what: &'static str, value: &str) -> Result<(), InvalidName> {
     Ok(())
 }
 
-#[easy_ext::ext(NodeNameExt)]
 impl NodeName {
     /// The first node of the cluster that component tests begin with.
     pub fn first_of_tests() -> Self {
@@ -42,7 +41,6 @@ impl NodeName {
     }
 }
 
-#[easy_ext::ext(ComponentNameExt)]
 impl ComponentName {
     /// For the gates with which a plan tests logins. No folder has to have this name.
     pub fn of_logins() -> Self {

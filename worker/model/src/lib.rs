@@ -1,6 +1,4 @@
 //! A cluster's definitions, parsed and cross-checked, and the form of a release.
-//!
-//! Internal to Windlass: only what `windlass-core` re-exports is stable.
 
 pub mod acme;
 pub mod backoff;

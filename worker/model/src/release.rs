@@ -29,7 +29,7 @@ pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
 pub use part::Part;
 pub use remarks::{Remarks, ShownThing};
 pub use review::{Reviewable, Reviewed};
-pub use steps::{ReleaseStep, ReleaseStepExt};
+pub use steps::ReleaseStep;
 pub use takeover::Questions;
 pub use task::{ReleaseTask, TASK_RECORDS, TIMERS_COMPONENT, TaskStage};
 
@@ -169,7 +169,6 @@ pub fn empty_component(name: ComponentName) -> ReleaseComponent {
     }
 }
 
-#[easy_ext::ext(ApplyExt)]
 impl Apply {
     /// `once: first`.
     pub fn is_first(&self) -> bool {
@@ -183,10 +182,7 @@ impl ReleaseComponent {
         let has_once = self.apply.iter().any(|apply| apply.once);
         self.members.is_some() || has_once || !self.needs.is_empty() || !self.watch.is_empty()
     }
-}
 
-#[easy_ext::ext(ReleaseComponentExt)]
-impl ReleaseComponent {
     /// Its packages for a line that people type: of alternatives, the first.
     pub fn preferred_packages(&self) -> impl Iterator<Item = &str> {
         self.packages
@@ -200,10 +196,7 @@ impl ReleaseMeta {
     pub fn component(&self, name: &ComponentName) -> Option<&ReleaseComponent> {
         self.components.iter().find(|own| own.name == *name)
     }
-}
 
-#[easy_ext::ext(ReleaseMetaExt)]
-impl ReleaseMeta {
     /// The JSON can have megabytes. Its code is compiled in this crate, which `cargo install`
     /// optimizes, and not in the caller's.
     #[inline(never)]

@@ -123,10 +123,7 @@ impl RenderSecrets {
             }
         }
     }
-}
 
-#[easy_ext::ext(RenderSecretsExt)]
-impl RenderSecrets {
     /// The text without any secret value that a template's error message may have quoted.
     pub fn scrub(&self, text: &str) -> String {
         let values = self.certificates.values().chain(self.secrets.values());

@@ -18,7 +18,7 @@ use windlass_service::notify::attempt::{SendOptions, SendRetry};
 use windlass_service::notify::committed::{self, FILE};
 use windlass_service::notify::keys::{NeededSecret, TargetKeys, TargetUrl};
 use windlass_service::notify::notification::Notification;
-use windlass_service::notify::targets::{TargetConfigExt as _, keys_of};
+use windlass_service::notify::targets::keys_of;
 use windlass_service::notify::{address, heartbeat};
 
 use crate::checkout::Checkout;

@@ -21,7 +21,7 @@ use windlass_render::component::test_case::TestCase;
 use windlass_render::component::variables::{
     declaration_schema, spellings, table, variable_schema,
 };
-use windlass_render::component::{Components, Folder, FolderExt as _};
+use windlass_render::component::{Components, Folder};
 
 use crate::preview::Preview;
 use crate::report::diff::FileDiff;

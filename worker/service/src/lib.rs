@@ -1,6 +1,4 @@
 //! The worker, and the pipeline that it shares with the commands.
-//!
-//! Internal to Windlass: only what `windlass` re-exports is stable.
 
 // What only the broker needs of the other modules stays in them.
 #![cfg_attr(

@@ -1,4 +1,4 @@
-//! Values that defeat failover. More cases are in worker/core/tests/regressions/harm.yaml.
+//! Values that defeat failover. More cases are in worker/tests/regressions/harm.yaml.
 
 use windlass_model::codes::components::SLOW_FAILOVER;
 use windlass_model::model;

@@ -1,7 +1,7 @@
 //! Where plans put `once: first`, and what they leave to the steps after the roll.
 
 use jiff::Timestamp;
-use windlass_engine::members::{ComponentLook, ComponentLookDeferredExt as _, JobKind, Machines};
+use windlass_engine::members::{ComponentLook, JobKind, Machines};
 use windlass_engine::observed::{DueMark, NodeObservation, Observed};
 use windlass_engine::plan::{self, Input, Outline, Plan, PlanningContext};
 use windlass_model::fence::next_generation;

@@ -6,7 +6,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::release::{ReleaseMeta, ReleaseTask};
 use windlass_model::stored::{ProbeView, WatchView};
 use windlass_render::component::ArgumentError;
-use windlass_render::component::TaskArguments as _;
+use windlass_render::component::{bind_arguments, task_usage};
 use windlass_report::report::applications::{ApplicationState, ApplicationTable};
 use windlass_report::report::commands::{changes, of_bundle};
 
@@ -88,9 +88,12 @@ fn arguments_are_bound_by_position_or_name_in_their_normal_form() {
                 service: text\n      age: { type: duration, unit: s, default: 1m }";
     let mut tasks = ReleaseTask::all(&release(keys, "vps1")).into_iter();
     let task = tasks.find(|task| task.name.as_str() == "logs").unwrap();
-    assert_eq!(task.usage(), "windlass run mine logs STACK [SERVICE] [AGE]");
+    assert_eq!(
+        task_usage(task),
+        "windlass run mine logs STACK [SERVICE] [AGE]"
+    );
     let bind = |line: &str| {
-        let values = task.bind(&Vec::from_iter(line.split(' ').map(str::to_owned)))?;
+        let values = bind_arguments(task, &Vec::from_iter(line.split(' ').map(str::to_owned)))?;
         Ok(Vec::from_iter(values.into_iter().map(|(_, value)| value)).join("|"))
     };
     assert_eq!(bind("shop"), Ok("shop||60".into()));

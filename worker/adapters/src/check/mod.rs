@@ -15,5 +15,5 @@ mod seccomp;
 
 pub use cache::CheckCache;
 pub use program::{Program, ProgramError, RunningProgram};
-pub use runner::{Cancelled, Checker, CheckerExt, Progress};
-pub use sandbox::{Sandbox, SandboxExt, SandboxLimits, SandboxUnavailable};
+pub use runner::{Cancelled, Checker, Progress};
+pub use sandbox::{Sandbox, SandboxLimits, SandboxUnavailable};

@@ -119,10 +119,7 @@ impl Checker {
         }
         Ok(tally.end())
     }
-}
 
-#[easy_ext::ext(CheckerExt)]
-impl Checker {
     pub fn parallel(&self) -> usize {
         self.parallel
     }

@@ -336,10 +336,7 @@ impl Sandbox {
              -- sh -eu /{COMMAND} < /dev/null\n"
         )
     }
-}
 
-#[easy_ext::ext(SandboxExt)]
-impl Sandbox {
     pub async fn diagnose(&self) -> Result<(), SandboxUnavailable> {
         if self.works.load(Ordering::Relaxed) {
             return Ok(());

@@ -82,10 +82,7 @@ impl ForgeClient {
             _ => None,
         }
     }
-}
 
-#[easy_ext::ext(ForgeClientExt)]
-impl ForgeClient {
     /// What the operator should know about the branch's settings, although the worker can work.
     pub async fn notices(&self, branch: &str) -> Result<Vec<String>, ForgeError> {
         match self.github() {

@@ -20,4 +20,4 @@ mod json;
 mod refusal;
 mod whoami;
 
-pub use client::{ForgeAddress, ForgeClient, ForgeClientExt};
+pub use client::{ForgeAddress, ForgeClient};

@@ -106,10 +106,7 @@ impl GitSource {
             })
         })
     }
-}
 
-#[easy_ext::ext(GitSourceExt)]
-impl GitSource {
     pub async fn snapshot_of(&self, files: &RolledFiles) -> Result<Snapshot, GitError> {
         let snapshot = self.snapshot(&files.commit).await?;
         self.with_earlier(snapshot, files.clone()).await

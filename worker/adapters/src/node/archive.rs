@@ -10,7 +10,7 @@ use flate2::write::GzEncoder;
 use windlass_engine::members::Job;
 use windlass_engine::plan::{ApplicationRoll, Turn};
 use windlass_model::ids::NodePath;
-use windlass_model::release::{Questions, Release, ReleaseMetaExt as _};
+use windlass_model::release::{Questions, Release};
 
 use super::manifest;
 use crate::secrets::registry;

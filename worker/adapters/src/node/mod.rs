@@ -30,9 +30,8 @@ use std::time::Duration;
 
 pub use agent::Nodes;
 pub use finding::finding;
-pub use shell::NodesShellExt;
-pub use ssh_config::{JumpNode, SshLogin, SshTarget, SshTargetExt};
-pub use task::{NodesTaskExt, StartedTask, TaskCall};
+pub use ssh_config::{JumpNode, SshLogin, SshTarget};
+pub use task::{StartedTask, TaskCall};
 
 /// How long the worker waits for a connection. Commands, for which a person waits, use the shorter
 /// time of `SshLogin::default`.

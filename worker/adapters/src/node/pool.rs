@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use tokio::sync::{Mutex, Semaphore};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
-use windlass_model::model::{DefinedNodeExt as _, Model};
+use windlass_model::model::Model;
 
 use super::failover::first_success;
 use super::own_node;

@@ -9,7 +9,6 @@ use super::agent::Nodes;
 use super::refusal::with_sources;
 use crate::ports::NodeError;
 
-#[easy_ext::ext(NodesShellExt)]
 impl Nodes {
     /// An `ssh` that runs a shell text as root. It works while `self` lives.
     pub async fn root_command(

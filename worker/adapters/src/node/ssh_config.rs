@@ -83,10 +83,7 @@ impl SshTarget {
             jump: None,
         })
     }
-}
 
-#[easy_ext::ext(SshTargetExt)]
-impl SshTarget {
     /// What a person types to log in.
     pub fn logins(targets: &BTreeMap<NodeName, Self>) -> BTreeMap<NodeName, String>
     where

@@ -11,7 +11,7 @@ use windlass_engine::observed::{
 };
 use windlass_engine::stored::set_rolling_task;
 use windlass_model::ids::{ComponentName, Digest};
-use windlass_model::release::{Questions, ReleaseMeta, ReleaseMetaExt as _};
+use windlass_model::release::{Questions, ReleaseMeta};
 
 use super::response::{AgentResponse, bytes_of, exit_of, text_of};
 

@@ -79,7 +79,6 @@ impl TaskCall<'_> {
     }
 }
 
-#[easy_ext::ext(NodesTaskExt)]
 impl Nodes {
     /// Its output goes straight to that of this process; data goes to a pipe.
     pub async fn start_task(&self, call: &TaskCall<'_>) -> Result<StartedTask, NodeError> {

@@ -40,10 +40,7 @@ impl QueueBackend {
             Self::Amqp(queue) => queue.close().await,
         }
     }
-}
 
-#[easy_ext::ext(QueueBackendExt)]
-impl QueueBackend {
     /// Whether there is a broker, and no session with it.
     pub fn is_away(&self) -> bool {
         match self {

@@ -17,7 +17,7 @@ pub mod replication_event;
 pub use admin::{
     BulkResult, Content, QueueEntry, QueueState, RejectedEvent, Selection, Unreadable,
 };
-pub use backend::{QueueBackend, QueueBackendExt};
+pub use backend::QueueBackend;
 pub use event::{
     CertificateDue, CertificatesIssued, Event, EventKind, Lane, OperatorRequest, RequestChanged,
     RollEnded, RollbackRequest,

@@ -29,10 +29,7 @@ impl Report {
     pub fn is_refused_rollback(&self) -> bool {
         self.trigger == ROLLBACK && matches!(self.outcome, Outcome::Refused { .. })
     }
-}
 
-#[easy_ext::ext(ReportExt)]
-impl Report {
     /// The branch does not exist, and this worker has never seen it.
     pub fn awaits_first_push(&self) -> bool {
         let Outcome::Refused { findings } = &self.outcome else {
@@ -45,7 +42,6 @@ impl Report {
     }
 }
 
-#[easy_ext::ext(LatestRollExt)]
 impl LatestRoll {
     /// Whether the node is amid a turn that began from what this roll left: that of a later roll,
     /// which has no report here.

@@ -34,7 +34,6 @@ pub enum DeliveryResult {
     Dropped,
 }
 
-#[easy_ext::ext(StoreExt)]
 impl Store {
     pub async fn notification_state(&self) -> Result<Option<String>, StoreError> {
         self.call(|connection| {

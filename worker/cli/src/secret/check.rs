@@ -11,7 +11,7 @@ use windlass_adapters::secrets::{self, generate};
 use windlass_model::codes::{checks, components, definitions};
 use windlass_model::encrypted_secrets::{self, EncryptedSecret};
 use windlass_model::finding::{Finding, Findings, Location};
-use windlass_model::model::{self, Model, ModelNamedSecretsExt as _};
+use windlass_model::model::{self, Model};
 use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_operations::console::Console as _;
 use windlass_render::component::secret_entry::KeyKind;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use windlass_model::ids::NodeName;
-use windlass_model::model::{DefinedExt as _, Model, host_keys};
+use windlass_model::model::{Model, host_keys};
 
 use super::change::SitePort;
 

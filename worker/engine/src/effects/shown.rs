@@ -1,6 +1,6 @@
 //! How two commits differ in `offers.shows`, and in the sites that are closed.
 
-use windlass_model::model::{DefinedExt as _, Model};
+use windlass_model::model::Model;
 use windlass_model::release::{Remarks, ShownThing};
 
 use super::change::{PublicChange, ShownChange, ShownChangeKind};

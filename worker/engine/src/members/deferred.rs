@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
-use windlass_model::release::{Command, ReleaseMetaExt as _, STATE_SECONDS};
+use windlass_model::release::{Command, STATE_SECONDS};
 use windlass_render::render::shell_quote;
 
 use super::answer::AnswerWord;
@@ -120,10 +120,7 @@ impl<'a> ComponentLook<'a> {
             fence_of(name, other.state) > Some(fence) && files(other.state) != files(state)
         })
     }
-}
 
-#[easy_ext::ext(ComponentLookDeferredExt)]
-impl<'a> ComponentLook<'a> {
     /// `None` for a member's step, which its `state` judges, and where there is no gate.
     pub fn deferred(&self, node: &NodeName, kind: &JobKind) -> Option<DeferredStep<'a>> {
         self.deferred_after(node, kind, BTreeSet::new())

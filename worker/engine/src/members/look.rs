@@ -14,7 +14,6 @@ use super::machines::Machines;
 use super::stored_note::{NoteLine, StoredNote};
 use super::table::Table;
 use super::witnesses::{Copies, SKEW, Witnesses, second_latest};
-use crate::members::StoredNoteExt as _;
 use crate::observed::{
     ComponentState, DueMark, NodeObservation, NodeState, Observed, StateReply, UnusableRelease,
 };

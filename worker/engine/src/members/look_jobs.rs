@@ -1,14 +1,13 @@
 //! Turns a step into what the nodes note before it, and the jobs that carry it out.
 
 use windlass_model::ids::{Digest, NodeName};
-use windlass_model::release::{Apply, ApplyExt as _, Command, ReleaseComponent};
+use windlass_model::release::{Apply, Command, ReleaseComponent};
 use windlass_model::stored::ScriptView;
 
 use super::job::{Job, JobKind};
 use super::look::{ComponentLook, Heard};
 use super::note::MembersNote;
 use super::shell;
-use crate::members::StoredNoteExt as _;
 use crate::observed::DueMark;
 
 impl ComponentLook<'_> {

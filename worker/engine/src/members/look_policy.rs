@@ -35,7 +35,6 @@ impl PolicyStep for DueStep {
     }
 }
 
-#[easy_ext::ext(ComponentLookPolicyExt)]
 impl ComponentLook<'_> {
     /// `looks`: those of all components, since one may wait for another.
     pub fn view(&self, looks: &[ComponentLook<'_>]) -> ComponentView {

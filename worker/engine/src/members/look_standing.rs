@@ -120,10 +120,7 @@ impl<'a> ComponentLook<'a> {
             watched: self.unasked(),
         }
     }
-}
 
-#[easy_ext::ext(ComponentLookStandingExt)]
-impl<'a> ComponentLook<'a> {
     /// `Standing::choice` without the delay, where waiting cannot help while nodes stay as they are.
     pub fn prompt_choice(&self) -> Option<NodeName> {
         let decision = self.decide(true);

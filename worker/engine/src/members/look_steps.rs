@@ -3,7 +3,7 @@
 use jiff::SignedDuration;
 use windlass_model::gate::Gate;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::{Apply, ApplyExt as _, ReleaseComponent};
+use windlass_model::release::{Apply, ReleaseComponent};
 use windlass_model::stored::WatchView;
 
 use super::answer::AnswerWord;
@@ -210,10 +210,7 @@ impl<'a> ComponentLook<'a> {
             .filter(|(node, gate)| self.machines.may_probe(node, gate))
             .collect()
     }
-}
 
-#[easy_ext::ext(ComponentLookStepsExt)]
-impl<'a> ComponentLook<'a> {
     /// The entries of `watch` for the links from this node to the members that are in.
     pub fn links_to_members(&self, node: &NodeName) -> Vec<&'a Gate> {
         let Some(heard) = self.heard.get(node) else {

@@ -41,7 +41,6 @@ impl<N: Ord + Clone> Table<N> {
     }
 }
 
-#[easy_ext::ext(ComponentLookResyncExt)]
 impl ComponentLook<'_> {
     /// Records that the node's data no longer counts. The notes must be written afterwards.
     pub fn resync(&mut self, node: &NodeName) -> Result<(), ResyncRefusal> {

@@ -190,10 +190,7 @@ impl StoredNote {
     pub(super) fn waits_since(&self) -> Option<Timestamp> {
         self.waits.value.then_some(self.waits.at)
     }
-}
 
-#[easy_ext::ext(StoredNoteExt)]
-impl StoredNote {
     /// The copy for one machine.
     pub fn bytes(&self, holds_data: bool) -> Vec<u8> {
         let copy = Self {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use windlass_model::ids::ComponentName;
-use windlass_model::release::{Apply, ApplyExt as _, Command, ReleaseComponent, ReleaseMeta};
+use windlass_model::release::{Apply, Command, ReleaseComponent, ReleaseMeta};
 use windlass_model::stored::ScriptView;
 
 use super::FileChange;

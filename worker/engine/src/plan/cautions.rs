@@ -8,7 +8,6 @@ use windlass_model::release::Remarks;
 
 use super::value::{ChangeKind, Plan};
 
-#[easy_ext::ext(PlanCautionsExt)]
 impl Plan {
     /// Each text once, however many nodes it concerns.
     pub fn add_cautions(&mut self, remarks: &Remarks) {

@@ -10,11 +10,9 @@ use windlass_model::model::cluster::SoakTurns;
 use windlass_model::model::names::Label;
 use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::model::traffic::TrafficPolicy;
-use windlass_model::model::{
-    DefinedExt as _, DefinedNodeExt as _, Model, Node, Site, held_address, peer_address,
-};
+use windlass_model::model::{Model, Node, Site, held_address, peer_address};
 use windlass_model::stored::HealthRequest;
-use windlass_render::component::{Components, ComponentsLoadExt as _};
+use windlass_render::component::Components;
 
 use super::outline::Outline;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use windlass_model::codes::{Code, components, definitions, plan as codes};
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::regressions::{OnRegression, RegressionId, RegressionKind};
-use windlass_model::model::{DefinedExt as _, Loaded, Model, engine_changes, held_address};
+use windlass_model::model::{Loaded, Model, engine_changes, held_address};
 use windlass_model::release::Bundle;
 use windlass_render::component::Components;
 use windlass_render::render::{lame_delegations, variable_findings};

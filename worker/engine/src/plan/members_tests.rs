@@ -9,7 +9,6 @@ use windlass_model::yaml::At;
 use super::fixtures::{PlanFixture, bundle, component, gate, member, node, release, says, state};
 use super::{Plan, Turn};
 use crate::members::shell;
-use crate::plan::KnownGatesExt as _;
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 

@@ -61,7 +61,6 @@ mod tests;
 mod turn_tests;
 
 pub use application_roll::ApplicationRoll;
-pub use cautions::PlanCautionsExt;
 pub use changes::BY_HAND;
 pub use context::PlanningContext;
 pub use held_addresses::ExpectedAddress;
@@ -75,7 +74,5 @@ pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back, taken_back_by_majority};
 pub(crate) use soaks::PostponedSoaks;
-pub use value::{
-    ChangeKind, FileChange, KnownGates, KnownGatesExt, Plan, PlanValueExt, Skipped, Timing, Turn,
-};
+pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
 pub use windlass_model::model::{OnFailure, OnNewerCommit};

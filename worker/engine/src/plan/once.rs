@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::fence::generation;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
-use windlass_model::release::{ReleaseMeta, ReleaseMetaExt as _};
+use windlass_model::release::ReleaseMeta;
 
 use super::context::PlanningContext;
 use super::input::Input;

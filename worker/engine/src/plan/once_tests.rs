@@ -8,7 +8,7 @@ use windlass_model::release::Release;
 
 use super::fixtures::{PlanFixture, bundle, cluster, component, node, now, release, state};
 use super::{Plan, PlanningContext};
-use crate::members::{ComponentLook, ComponentLookDeferredExt as _, JobKind, Machines};
+use crate::members::{ComponentLook, JobKind, Machines};
 use crate::observed::{DueMark, NodeObservation, Observed};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];

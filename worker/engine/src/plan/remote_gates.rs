@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use windlass_model::codes::plan::NOT_PROBED;
 use windlass_model::finding::Finding;
 use windlass_model::gate::{Gate, GateScope};
-use windlass_model::ids::{ComponentName, ComponentNameExt as _, NodeName};
+use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::stored::ProbeView;
 
 use super::context::PlanningContext;

@@ -4,7 +4,7 @@
 use windlass_model::codes::plan::RULE_FAILS;
 use windlass_model::finding::{Finding, Location};
 use windlass_model::model::regressions::{OnRegression, RegressionKind};
-use windlass_model::model::{Defined, DefinedExt as _, Model, Site};
+use windlass_model::model::{Defined, Model, Site};
 
 use super::var_lists::texts;
 

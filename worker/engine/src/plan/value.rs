@@ -81,10 +81,7 @@ impl Plan {
         }
         self
     }
-}
 
-#[easy_ext::ext(PlanValueExt)]
-impl Plan {
     /// Says which gates cannot be probed, because a node that they need is skipped.
     pub fn not_probed(&self) -> impl Iterator<Item = &str> {
         let findings = self.findings.iter().filter(|it| it.code == NOT_PROBED);
@@ -112,10 +109,7 @@ impl KnownGates {
         let labels = self.gates.entry(node.clone()).or_default();
         labels.insert(gate.label.clone());
     }
-}
 
-#[easy_ext::ext(KnownGatesExt)]
-impl KnownGates {
     pub fn has(&self, node: &NodeName, gate: &Gate) -> bool {
         let labels = self.gates.get(node);
         !gate.before && labels.is_some_and(|labels| labels.contains(&gate.label))

@@ -55,10 +55,7 @@ impl RollBaseline {
             answers: self.answers.iter().cloned().collect_map(),
         })
     }
-}
 
-#[easy_ext::ext(RollBaselineExt)]
-impl RollBaseline {
     pub fn set_response_time(&mut self, time: Duration) {
         self.response_time = Some(time);
     }

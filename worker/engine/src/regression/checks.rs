@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::model::{DefinedExt as _, SitesByHost};
+use windlass_model::model::SitesByHost;
 use windlass_model::release::ReleaseMeta;
 use windlass_model::stored::{ProbeView, WatchView};
 use windlass_render::render::shell_quote;

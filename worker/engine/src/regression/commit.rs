@@ -7,7 +7,7 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::names::HostPattern;
 use windlass_model::model::{Defined, Model, Site};
 use windlass_model::release::{Bundle, Protocol};
-use windlass_render::component::{Components, FolderExt as _};
+use windlass_render::component::Components;
 use windlass_render::render;
 
 pub(super) use crate::plan::var_lists::{items, texts};

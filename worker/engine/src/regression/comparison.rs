@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
 use windlass_model::model::regressions::{
     OnRegression, RegressionId, RegressionKind as Kind, RegressionPolicy,
 };
-use windlass_model::model::{DefinedExt as _, Model};
 use windlass_model::release::Bundle;
 use windlass_render::component::Components;
 use windlass_render::render;
@@ -342,10 +342,7 @@ impl Comparison {
         }
         Some(found)
     }
-}
 
-#[easy_ext::ext(ComparisonExt)]
-impl Comparison {
     /// As if `policy.accept` had these entries too.
     pub fn accepting(self, entries: &[RegressionId]) -> Comparison {
         let mut comparison = self;
@@ -376,7 +373,6 @@ impl Comparison {
     }
 }
 
-#[easy_ext::ext(BehaviourChecksExt)]
 impl Behaviour {
     /// Adds the output of a script of `check_scripts` to the node's facts.
     pub fn add_checks(&mut self, node: &NodeName, output: &str) {

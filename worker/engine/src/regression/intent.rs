@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
 use windlass_model::model::{Node, edge_networks, held_address};
 use windlass_model::release::{Audience, LOCAL, PortRange, Protocol};
-use windlass_render::component::ComponentsLoadExt as _;
 
 use super::commit::{Commit, items, texts};
 use super::logins::WantedLogins;

@@ -23,8 +23,8 @@ mod query;
 mod sites;
 
 pub use access::OwnerAccess;
-pub use baseline::{RollBaseline, RollBaselineExt};
-pub use comparison::{BehaviourChecksExt, Comparison, ComparisonExt, TurnScope};
+pub use baseline::RollBaseline;
+pub use comparison::{Comparison, TurnScope};
 pub(crate) use difference::parse_entry;
 pub use difference::{ComparisonWarning, Regression};
 pub use machine::MachineFacts;

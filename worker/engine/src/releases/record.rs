@@ -11,7 +11,7 @@ use windlass_model::ids::{Digest, NodeName};
 use super::choice::{RollCause, RollChoice, RollPurpose};
 use super::files::RolledFiles;
 use super::state::{AppChange, LeftOutReason, ReleaseState};
-use crate::outcome::{Outcome, OutcomeExt as _};
+use crate::outcome::Outcome;
 use crate::plan::Plan;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

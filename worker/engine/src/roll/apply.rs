@@ -13,7 +13,7 @@ use super::event::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
 use super::next::{forward, must_go_back};
 use super::outage::RollOutage;
 use super::state::{Doubt, IllegalEvent, NodeRoll, RollState, TurnPhase};
-use crate::outcome::{RollFailure, RollFailureExt as _};
+use crate::outcome::RollFailure;
 use crate::plan::{ApplicationRoll, Plan};
 
 impl RollState {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::finding::Location;
-use windlass_model::gate::{Gate, ProbeExt as _, Source, SourceKind, subject};
+use windlass_model::gate::{Gate, Source, SourceKind, subject};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::ProbeFailure;
 use windlass_model::stored::ProbeView;

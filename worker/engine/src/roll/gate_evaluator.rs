@@ -237,7 +237,6 @@ impl Record {
     }
 }
 
-#[easy_ext::ext(GateEvaluatorExt)]
 impl GateEvaluator {
     /// Lets a gate that held time out for so many seconds.
     pub fn with_patience(self, patience: u32) -> GateEvaluator {

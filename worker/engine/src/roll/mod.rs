@@ -26,7 +26,7 @@ mod tests;
 
 pub use attempt_status::attempt_status;
 pub use event::{AttemptStatus, Failing, JournalEntry, RollEvent, TurnAction};
-pub use next::{RollStateExt, next, repeated};
+pub use next::{next, repeated};
 pub use outage::{OutageJudge, RollOutage};
 pub use state::{IllegalEvent, NodeRoll, RollState, TurnPhase};
 pub use step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds};

@@ -233,7 +233,6 @@ pub(super) fn must_go_back(plan: &Plan, state: &RollState, name: &NodeName) -> b
     affected && !state.keeps_release(plan, name)
 }
 
-#[easy_ext::ext(RollStateExt)]
 impl RollState {
     /// Whether the node keeps its new release if the roll fails now. An edge does not while the
     /// node that its sites depend on lacks its own.

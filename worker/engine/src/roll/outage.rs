@@ -11,7 +11,7 @@ use windlass_model::stored::ProbeView;
 
 use super::event::{AttemptStatus, RollEvent, TurnAction};
 use super::state::RollState;
-use crate::plan::{ApplicationRoll, KnownGatesExt as _, Plan};
+use crate::plan::{ApplicationRoll, Plan};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RollOutage {

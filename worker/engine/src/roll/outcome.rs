@@ -6,7 +6,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::reason::StuckReason;
 
 use super::state::{NodeRoll, RollState, TurnPhase};
-use crate::outcome::{Outcome, StuckNode, StuckNodeExt as _};
+use crate::outcome::{Outcome, StuckNode};
 use crate::plan::Plan;
 
 pub(super) fn outcome(plan: &Plan, state: &RollState) -> Outcome {

@@ -16,7 +16,7 @@ use windlass_model::stored::ProbeView;
 
 use super::event::{Failing, RollEvent};
 use super::state::{RollState, TurnPhase};
-use crate::plan::{KnownGatesExt as _, Plan};
+use crate::plan::Plan;
 
 /// Gates to be probed once, all of them side by side.
 #[derive(Debug, Clone, PartialEq, Eq)]

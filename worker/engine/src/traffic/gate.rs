@@ -11,7 +11,7 @@ use windlass_model::model::names::Label;
 use windlass_model::model::regressions::{RegressionId, RegressionKind};
 use windlass_model::model::stack::ServiceKind;
 use windlass_model::model::traffic::TrafficPolicy;
-use windlass_model::model::{Defined, DefinedExt as _, Model, ModelStacksExt as _, Site};
+use windlass_model::model::{Defined, Model, Site};
 use windlass_model::release::Bundle;
 use windlass_model::stored::{Extensible as _, Extension};
 use windlass_render::render::RequestCounter;

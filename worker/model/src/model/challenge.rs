@@ -68,10 +68,7 @@ impl Model {
             target: format!("{base}.{zone}").parse().ok()?,
         })
     }
-}
 
-#[easy_ext::ext(ModelChallengeExt)]
-impl Model {
     /// Set if challenges are written to a DNS provider, and not to a zone of the cluster.
     pub fn dns_provider(&self) -> Option<ChallengeProvider> {
         self.cluster.further.acme_dns()?.provider()

@@ -81,12 +81,10 @@ pub use definitions::{Backend, Certificate, Forward, Maintenance, Node, Placemen
 pub use files::{brought_folders, brought_kinds, is_read, is_taken as is_taken_kind};
 pub use holders::SitesByHost;
 pub use load::{Loaded, cluster_name, ignored_inputs, load, load_cached, load_partly};
-pub use named_secrets::{ModelNamedSecretsExt, SECRET_KEYS};
-pub use placement::ModelPlacementExt;
+pub use named_secrets::SECRET_KEYS;
 pub use recipient::Recipient;
 pub use renamed::host_keys;
 pub use retired::Retired;
-pub use stacks::ModelStacksExt;
 pub use unread_paths::UnreadPaths;
 pub use written::FurtherKeys;
 pub use zone::{Record, RecordType, Zone};
@@ -139,10 +137,7 @@ impl<T> Defined<T> {
     pub fn whole(&self) -> Location {
         Location::file(&*self.file)
     }
-}
 
-#[easy_ext::ext(DefinedExt)]
-impl<T> Defined<T> {
     pub fn further(&self) -> &FurtherKeys {
         &self.further
     }
@@ -160,7 +155,6 @@ impl<T> Defined<T> {
     }
 }
 
-#[easy_ext::ext(DefinedNodeExt)]
 impl Defined<Node> {
     /// The nodes through which the worker reaches it, in the order in which they are tried.
     pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
@@ -168,7 +162,6 @@ impl Defined<Node> {
     }
 }
 
-#[easy_ext::ext(DefinedForwardExt)]
 impl Defined<Forward> {
     /// Whether the target stack has these very ports on the node. The firewall then opens them, and
     /// no carrier listens.

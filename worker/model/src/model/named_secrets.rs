@@ -50,10 +50,7 @@ impl Model {
             },
         }
     }
-}
 
-#[easy_ext::ext(ModelNamedSecretsExt)]
-impl Model {
     /// The files of the repository's own kinds that name this secret.
     pub fn files_naming(&self, secret: &str) -> Vec<String> {
         let definitions = self.definitions.values().flat_map(BTreeMap::values);

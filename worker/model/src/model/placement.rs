@@ -8,8 +8,6 @@ use super::{Defined, Model};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
-use crate::model::DefinedExt as _;
-use crate::model::selector::SelectorExt as _;
 use crate::yaml::At;
 
 impl Model {
@@ -65,10 +63,7 @@ impl Model {
             (node.is_retired(), place.unwrap_or(usize::MAX), name)
         });
     }
-}
 
-#[easy_ext::ext(ModelPlacementExt)]
-impl Model {
     /// The roles in all `roles` and in `components.NAME.on`, each with its file.
     pub fn listed_roles(&self) -> impl Iterator<Item = (&str, &At<Label>)> {
         fn of<T>(definition: &Defined<T>) -> impl Iterator<Item = (&str, &At<Label>)> {

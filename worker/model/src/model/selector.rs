@@ -22,7 +22,6 @@ pub enum Selector {
     Nodes(Vec<At<NodeName>>),
 }
 
-#[easy_ext::ext(SelectorExt)]
 impl Selector {
     pub fn roles(&self) -> &[At<Label>] {
         match self {

@@ -9,7 +9,6 @@ use super::acme::{Group, Ordered};
 use super::names::{CertName, DomainName, HostName, Label};
 use super::{Certificate, Defined, Model, Site, zone_of};
 use crate::finding::Location;
-use crate::model::challenge::ModelChallengeExt as _;
 use crate::yaml::At;
 
 impl Model {

@@ -6,7 +6,6 @@ use super::compose::stack::{Service, Stack};
 
 pub(super) const STACKS: &str = "stacks";
 
-#[easy_ext::ext(ModelStacksExt)]
 impl Model {
     /// All stacks, ordered by name.
     pub fn stacks(&self) -> impl Iterator<Item = &Stack> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::{
     Check, Command, Members, Part, ReleaseComponent, ReleaseMeta, ReleaseTask, STATE_SECONDS,
 };
-use crate::gate::{Gate, Probe, ProbeExt as _, USUAL_DAYS};
+use crate::gate::{Gate, Probe, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
 use crate::stored::{ComponentKind, ProbeView};
 
@@ -202,10 +202,7 @@ impl ReleaseStep {
         }
         Digest::of_parts(parts.into_iter().map(str::as_bytes))
     }
-}
 
-#[easy_ext::ext(ReleaseStepExt)]
-impl ReleaseStep {
     /// Whether `all` gives the same for both, without describing a gate for each site.
     pub fn are_equal(old: &ReleaseMeta, new: &ReleaseMeta) -> bool {
         let before = old.components.iter().flat_map(Self::of_component);

@@ -3,7 +3,7 @@
 
 use anyhow::Result;
 use windlass_model::ids::NodeName;
-use windlass_model::model::{self, DefinedExt as _};
+use windlass_model::model;
 use windlass_report::report::message::Text;
 
 use super::layout::{BACKUPS, BackupLayout, STORE};

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::ids::NodeName;
+use windlass_model::model::Model;
 use windlass_model::model::names::Label;
-use windlass_model::model::{Model, ModelStacksExt as _};
 
 use crate::checkout::Checkout;
 use crate::task::{self, TaskOptions};

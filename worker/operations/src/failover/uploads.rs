@@ -7,9 +7,9 @@ use anyhow::{Context as _, Result, ensure};
 use serde::Deserialize;
 use serde_json::Value;
 use windlass_adapters::node::SshTarget;
+use windlass_model::model::Model;
 use windlass_model::model::compose_syntax::is_backend;
 use windlass_model::model::stack::{Mount, Service, ServiceKind, Stack};
-use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::message::Text;
 
 use crate::checkout::Checkout;

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use tokio::process::Command;
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
-use windlass_adapters::node::{Nodes, NodesShellExt as _, SshLogin};
+use windlass_adapters::node::{Nodes, SshLogin};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_report::report::escape::clean;

@@ -16,7 +16,7 @@ use windlass_model::pin::CLUSTER;
 use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::component::secret_entry::SecretRenewal;
-use windlass_render::component::{self, Components, FolderExt as _};
+use windlass_render::component::{self, Components};
 use windlass_render::render::{Inputs, secret_holders};
 use windlass_service::roll::observe;
 

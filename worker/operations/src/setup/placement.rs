@@ -8,7 +8,7 @@ use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;
 use windlass_model::model::compose_syntax::is_backend;
 use windlass_model::model::stack::ServiceKind;
-use windlass_model::model::{self, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_report::report::message::Text;
 
 use super::addresses::is_global;

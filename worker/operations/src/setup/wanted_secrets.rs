@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use windlass_adapters::secrets::generate;
-use windlass_model::model::{self, ModelNamedSecretsExt as _, SecretRecipe};
+use windlass_model::model::{self, SecretRecipe};
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
+use windlass_render::component;
 use windlass_render::component::secret_entry::KeyKind;
-use windlass_render::component::{self, FolderExt as _};
 
 pub struct WantedSecret {
     pub kind: KeyKind,

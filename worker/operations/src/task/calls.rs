@@ -5,7 +5,7 @@ use std::io::IsTerminal as _;
 
 use anyhow::anyhow;
 use windlass_adapters::node::TaskCall;
-use windlass_render::component::TaskArguments as _;
+use windlass_render::component::{bind_arguments, task_usage};
 use windlass_report::report::escape::clean_lines;
 
 use super::catalog::NodeTask;
@@ -18,9 +18,8 @@ pub(super) fn call<'a>(
     args: &'a TaskOptions,
 ) -> anyhow::Result<TaskCall<'a>> {
     let task = &found.task;
-    let arguments = task
-        .bind(&args.arguments)
-        .map_err(|error| anyhow!("{error}\nusage: {} [-- WORD…]", task.usage()))?;
+    let arguments = bind_arguments(task, &args.arguments)
+        .map_err(|error| anyhow!("{error}\nusage: {} [-- WORD…]", task_usage(task)))?;
     // A terminal merges both outputs, so a redirected standard error would stay empty.
     let is_on_terminal = session.console().is_interactive() && std::io::stderr().is_terminal();
     Ok(TaskCall {

@@ -10,7 +10,7 @@ use windlass_engine::members::Machines;
 use windlass_engine::observed::{Attempt, AttemptPhase, UnusableRelease};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::release::{ReleaseTask, TaskStage};
-use windlass_render::component::TaskArguments as _;
+use windlass_render::component::{argument_help, task_usage};
 use windlass_report::report::escape::clean;
 
 pub(super) struct NodeTask {
@@ -91,14 +91,16 @@ impl TaskCatalog {
         let mut by_usage: BTreeMap<String, (&ReleaseTask, Vec<&str>)> = BTreeMap::new();
         for NodeTask { node, task, .. } in &self.tasks {
             if component.is_none_or(|name| *name == task.component) {
-                let (_, nodes) = by_usage.entry(task.usage()).or_insert((task, Vec::new()));
+                let (_, nodes) = by_usage
+                    .entry(task_usage(task))
+                    .or_insert((task, Vec::new()));
                 nodes.push(node.as_str());
             }
         }
         let mut text = String::new();
         for (usage, (task, nodes)) in by_usage {
             let mut lines = Vec::from_iter(task.description.lines().map(str::to_owned));
-            lines.extend(component.iter().flat_map(|_| task.argument_help()));
+            lines.extend(component.iter().flat_map(|_| argument_help(task)));
             lines.push(where_and_when(task, &nodes));
             let _ = writeln!(text, "{}", clean(&usage));
             for line in lines {

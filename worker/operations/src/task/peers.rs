@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result};
 use tokio::process::{Child, ChildStdin};
-use windlass_adapters::node::{Nodes, NodesTaskExt as _, TaskCall};
+use windlass_adapters::node::{Nodes, TaskCall};
 
 use super::runner::INTERRUPTED;
 use crate::checkout::Checkout;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use tokio::signal::unix::{SignalKind, signal};
-use windlass_adapters::node::{Nodes, NodesTaskExt as _, TaskCall};
+use windlass_adapters::node::{Nodes, TaskCall};
 use windlass_report::report::escape::clean;
 
 use super::input::ReplayedInput;

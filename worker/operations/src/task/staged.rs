@@ -7,7 +7,7 @@ use anyhow::{Context as _, bail, ensure};
 use tokio::io::AsyncReadExt as _;
 use tokio::process::ChildStdout;
 use tokio::sync::mpsc::Sender;
-use windlass_adapters::node::{Nodes, NodesTaskExt as _, TaskCall};
+use windlass_adapters::node::{Nodes, TaskCall};
 use windlass_model::ids::NodeName;
 use windlass_model::release::TaskStage;
 

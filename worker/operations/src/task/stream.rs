@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, bail, ensure};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::process::{ChildStdin, ChildStdout};
-use windlass_adapters::node::{Nodes, NodesTaskExt as _, StartedTask};
+use windlass_adapters::node::{Nodes, StartedTask};
 use windlass_engine::members::Machines;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;

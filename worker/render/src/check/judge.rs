@@ -7,7 +7,7 @@ use regex::{Captures, Regex, RegexBuilder};
 use windlass_model::codes::{Code, checks};
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::ids::NodePath;
-use windlass_model::release::{Check, CheckOn, Release, ReleaseComponentExt as _};
+use windlass_model::release::{Check, CheckOn, Release};
 
 use super::summary::{is_summary, message};
 use super::{keywords, origin, redact};

@@ -7,8 +7,7 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::clauses::{Clause, single_path};
-use windlass_model::model::selector::SelectorExt as _;
-use windlass_model::model::{Defined, DefinedExt as _, Model, Node};
+use windlass_model::model::{Defined, Model, Node};
 use windlass_model::yaml::At;
 
 use super::format::{Component, Selector};
@@ -105,10 +104,7 @@ impl Folder {
         let entries = self.definition.secrets.iter().filter(|own| own.is_plain());
         entries.flat_map(|entry| model.named_secrets(entry, &self.file))
     }
-}
 
-#[easy_ext::ext(FolderExt)]
-impl Folder {
     pub fn var_types(&self) -> &VarTypes {
         &self.var_types
     }

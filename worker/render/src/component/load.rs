@@ -16,7 +16,6 @@ use super::folder::Folder;
 use super::format::Carried;
 use super::keys::WrittenComponent;
 use super::{order, source_folders, validate, variables};
-use crate::component::FolderExt as _;
 
 /// Records what a folder is a copy of. It is no part of the component, so it changes no release.
 pub const ORIGIN_FILE: &str = ".origin";
@@ -45,10 +44,7 @@ impl Components {
         self.iter()
             .find(|folder| folder.definition.name.as_str() == name)
     }
-}
 
-#[easy_ext::ext(ComponentsLoadExt)]
-impl Components {
     /// The nodes that ask the instances of sites, in the cluster's order: the edge, and shims.
     pub fn proxies<'a>(&self, model: &'a Model) -> Vec<&'a NodeName> {
         let is_proxy = |folder: &&Folder| folder.definition.carries.contains(&Carried::Http);

@@ -25,6 +25,6 @@ pub(crate) mod validate;
 pub mod variables;
 mod watch_keys;
 
-pub use folder::{Folder, FolderExt};
-pub use load::{Components, ComponentsLoadExt, ORIGIN_FILE, load};
-pub use variables::{ArgumentError, TaskArguments};
+pub use folder::Folder;
+pub use load::{Components, ORIGIN_FILE, load};
+pub use variables::{ArgumentError, argument_help, bind_arguments, task_usage};

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use windlass_model::ids::{NodeName, NodeNameExt as _, NodePath};
+use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::yaml::At;
 
 /// A file in the component's `tests` folder, which `windlass check` runs. Tests of `steps` and

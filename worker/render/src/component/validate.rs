@@ -21,7 +21,6 @@ use super::offers::{CAUTIONS, OfferEntry, Offers, PORTS, SHOWS, port_range};
 use super::placed_value::PlacedValue;
 use super::secret_entry::SecretEntry;
 use super::secret_sources::is_source;
-use crate::component::FolderExt as _;
 use crate::gates::GateEntry;
 
 /// A pattern that is part of this program: it cannot fail for any input.

@@ -3,9 +3,9 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use windlass_model::gate::{HttpLeeway, HttpProbe, HttpProbeExt as _, Probe};
+use windlass_model::gate::{HttpLeeway, HttpProbe, Probe};
 use windlass_model::model::names::HostPattern;
-use windlass_model::model::{Defined, DefinedExt as _, Site, SitesByHost};
+use windlass_model::model::{Defined, Site, SitesByHost};
 
 use super::kind::ResolvedProbe;
 use super::node::GateNode;

@@ -16,7 +16,6 @@ use windlass_model::yaml::At;
 use super::inputs::Inputs;
 use super::values::{Named, object, texts};
 use super::vars::var;
-use crate::component::FolderExt as _;
 
 /// The variable of the edge's component that holds the worker's address for HTTP-01 requests.
 const ANSWERS: &str = "acme_server";

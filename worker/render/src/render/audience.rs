@@ -7,7 +7,6 @@ use windlass_model::codes::{Code, definitions as codes};
 use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_model::model::selector::SelectorExt as _;
 use windlass_model::release::Audience;
 use windlass_model::yaml::{At, did_you_mean};
 

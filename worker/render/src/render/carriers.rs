@@ -5,15 +5,15 @@ use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Location};
 use windlass_model::ids::NodeName;
 use windlass_model::model::ports::Protocol;
-use windlass_model::model::{Defined, DefinedExt as _, DefinedForwardExt as _, Forward, Placement};
+use windlass_model::model::{Defined, Forward, Placement};
 
 use super::cache::Engines;
 use super::forward_carriers::carries;
 use super::inputs::Inputs;
 use super::route_values::{beyond_forwards, beyond_sites};
 use super::unread::how_to_update;
+use crate::component::Folder;
 use crate::component::format::Carried;
-use crate::component::{Folder, FolderExt as _};
 
 /// A definition with a key that only `routes` has.
 struct Newer<'a> {

@@ -8,7 +8,7 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::encrypted_secrets;
 use windlass_model::finding::Finding;
 use windlass_model::model::names::HostName;
-use windlass_model::model::{Defined, ModelNamedSecretsExt as _, Site};
+use windlass_model::model::{Defined, Site};
 use windlass_model::reason::SecretRemedy;
 use windlass_model::release::Bundle;
 use windlass_model::secrets::RenderSecrets;

@@ -8,7 +8,6 @@ use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::ComponentName;
 use windlass_model::release::{Apply, Check, Command, Members, Question, ReleaseComponent};
-use windlass_model::secrets::RenderSecretsExt as _;
 use windlass_model::shell::shell_quote;
 use windlass_model::stored::{Directives, ScriptView};
 use windlass_model::yaml::At;

@@ -446,7 +446,6 @@ fn small(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-#[easy_ext::ext(ComponentsTestRunnerExt)]
 impl Components {
     /// This component alone. The other names stay known, so settings for them are no errors.
     pub fn only(&self, name: &str) -> Self {

@@ -20,7 +20,7 @@ use super::shared_context::{certificates, definitions, revocations};
 use super::values::{Named, object, text};
 use super::vars::vars;
 use super::zone_values::ZoneValues;
-use crate::component::{Folder, FolderExt as _};
+use crate::component::Folder;
 
 type MakeList<'a> = fn(&Inputs<'a>) -> RouteValues<'a>;
 

@@ -11,7 +11,6 @@ use windlass_model::codes::components as codes;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{Digest, NodePath};
 use windlass_model::release::{FileMeta, SERIAL_TOKEN};
-use windlass_model::secrets::RenderSecretsExt as _;
 
 use super::cache::{Made, RenderCache};
 use super::context::{Scope, context_of};

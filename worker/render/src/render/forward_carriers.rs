@@ -5,13 +5,12 @@ use windlass_model::codes::definitions as codes;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::ports::Protocol;
-use windlass_model::model::selector::SelectorExt as _;
-use windlass_model::model::{Defined, DefinedExt as _, Forward};
+use windlass_model::model::{Defined, Forward};
 use windlass_model::yaml::{At, did_you_mean};
 
 use super::inputs::Inputs;
+use crate::component::Folder;
 use crate::component::format::Carried;
-use crate::component::{Folder, FolderExt as _};
 
 pub(super) fn carries(folder: &Folder, protocol: Protocol) -> bool {
     folder.definition.carries.contains(&match protocol {

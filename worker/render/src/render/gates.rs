@@ -7,7 +7,7 @@ use tera::value::Key;
 use tera::{Context, Value};
 use windlass_model::codes::components::BAD_APPLICATION;
 use windlass_model::finding::{Finding, Findings, Location};
-use windlass_model::gate::{Gate, ProbeExt as _};
+use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Site;
 use windlass_model::model::clauses::clauses;

@@ -11,8 +11,8 @@ use windlass_model::reason::SecretRemedy;
 
 use super::inputs::Inputs;
 use super::values::{Named, named, text};
+use crate::component::Folder;
 use crate::component::secret_entry::KeyKind;
-use crate::component::{Folder, FolderExt as _};
 
 /// Those of the secrets that a component declares; with `each: node` a map by the nodes' names.
 pub(super) fn keys(inputs: &Inputs<'_>, folder: &Folder) -> Arc<Named> {

@@ -13,7 +13,7 @@ use windlass_model::model::{Defined, Node};
 
 use super::inputs::Inputs;
 use super::vars::{place_of_var, var};
-use crate::component::{Folder, FolderExt as _};
+use crate::component::Folder;
 
 const HINT: &str =
     "remove that entry from `deny`: the firewall already drops all that nothing opens";

@@ -3,15 +3,14 @@
 
 use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Location};
-use windlass_model::model::selector::SelectorExt as _;
-use windlass_model::model::{Defined, DefinedExt as _, Model, Node};
+use windlass_model::model::{Defined, Model, Node};
 use windlass_model::yaml::At;
 
 use super::inputs::Inputs;
+use crate::component::Folder;
 use crate::component::actions::Action;
 use crate::component::format::Selector;
 use crate::component::validate::is_template;
-use crate::component::{Folder, FolderExt as _};
 
 pub(super) fn at_risk(inputs: &Inputs<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();

@@ -8,13 +8,12 @@ use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
 use windlass_model::model::trusted_proxies::CLOUDFLARE_NETWORKS;
 use windlass_model::model::{
-    Defined, DefinedNodeExt as _, Model, Node, address_of, internal_networks, peer_address,
-    peer_network,
+    Defined, Model, Node, address_of, internal_networks, peer_address, peer_network,
 };
 
 use super::inputs::Inputs;
 use super::values::{Files, Named, from_json, named, object, text, texts};
-use crate::component::{ComponentsLoadExt as _, Folder, FolderExt as _};
+use crate::component::Folder;
 
 pub(super) fn cluster(inputs: &Inputs<'_>) -> Arc<Named> {
     let model = inputs.model;

@@ -31,7 +31,7 @@ use super::port_collisions::collisions;
 use super::values::{Named, named};
 use super::{application_files, request_counter};
 use crate::component::offers::PORTS;
-use crate::component::{Folder, FolderExt as _, secret_sources};
+use crate::component::{Folder, secret_sources};
 
 pub(super) struct Offered {
     /// In the order of the nodes, and on each in that of its components.

@@ -2,13 +2,11 @@
 
 use windlass_model::codes::{components, definitions};
 use windlass_model::finding::Finding;
-use windlass_model::model::DefinedExt as _;
-use windlass_model::model::selector::SelectorExt as _;
 
 use super::inputs::Inputs;
 use super::unread::how_to_update;
+use crate::component::Folder;
 use crate::component::format::Carried;
-use crate::component::{Folder, FolderExt as _};
 
 /// Components that know only the first internal network, on nodes that are in another.
 pub(super) fn unread_internals(inputs: &Inputs<'_>) -> Vec<Finding> {

@@ -28,8 +28,8 @@ use super::shared_context;
 use super::sources::Places;
 use super::tasks::{self, RenderedTask};
 use super::timers::{self, TaskTimer};
+use crate::component::Folder;
 use crate::component::format::FileEntry;
-use crate::component::{Folder, FolderExt as _};
 
 /// A release while it is rendered.
 pub(super) struct NodeRelease<'a> {

@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 
 use windlass_model::codes::components as codes;
 use windlass_model::finding::Finding;
+use windlass_model::model::Placement;
 use windlass_model::model::names::Label;
-use windlass_model::model::selector::SelectorExt as _;
-use windlass_model::model::{ModelPlacementExt as _, Placement};
 use windlass_model::yaml::nearest;
 
 use super::inputs::Inputs;

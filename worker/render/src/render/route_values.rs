@@ -15,8 +15,8 @@ use windlass_model::model::names::{Host, HostPattern, Label};
 use windlass_model::model::ports::{PortRange, Protocol};
 use windlass_model::model::scalars::Several;
 use windlass_model::model::{
-    Backend, Defined, DefinedExt as _, DefinedForwardExt as _, Forward, Maintenance, Model, Site,
-    address_of, held_address, peer_address, peer_network, published_address,
+    Backend, Defined, Forward, Maintenance, Model, Site, address_of, held_address, peer_address,
+    peer_network, published_address,
 };
 use windlass_model::yaml::At;
 

@@ -8,7 +8,7 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::model::revocations::{self, RevokedKey};
-use windlass_model::model::{Defined, DefinedExt as _, Model, Site};
+use windlass_model::model::{Defined, Model, Site};
 use windlass_model::secrets::STAND_IN_SECRET;
 use windlass_model::snapshot::Snapshot;
 

@@ -12,7 +12,6 @@ use windlass_model::model::{Model, Placement, derive, without_accepted};
 use super::inputs::Inputs;
 use super::values::lines_of;
 use super::vars::{place_of_var, var};
-use crate::component::FolderExt as _;
 use crate::component::variables::milliseconds;
 
 const LONGEST_TTL: Seconds = Seconds::new(4 * 3600);

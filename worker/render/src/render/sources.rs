@@ -6,7 +6,7 @@ use rayon::prelude::*;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::gate::{Gate, Probe, Source, SourceKind, Sources};
-use windlass_model::model::{DefinedExt as _, SitesByHost};
+use windlass_model::model::SitesByHost;
 use windlass_model::release::Bundle;
 
 use super::inputs::Inputs;

@@ -15,7 +15,7 @@ use windlass_model::shell::shell_quote;
 use windlass_model::stored::ProbeView;
 
 use super::tasks::RenderedTask;
-use crate::component::TaskArguments as _;
+use crate::component::bind_arguments;
 
 const SYNC: &str = include_str!("timers/sync.sh");
 const RUN: &str = include_str!("timers/run.sh");
@@ -85,7 +85,7 @@ impl<'a> TaskTimer<'a> {
     fn script(&self) -> String {
         let task = &self.of.task;
         let mut text = String::new();
-        for (name, default) in task.bind(&[]).unwrap_or_default() {
+        for (name, default) in bind_arguments(task, &[]).unwrap_or_default() {
             let _ = writeln!(text, "export {name}={}", shell_quote(&default));
         }
         let (record, limit) = (self.record(), task.timeout.unwrap_or_default());

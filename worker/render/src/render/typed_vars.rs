@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model::definitions::OwnVars;
-use windlass_model::model::{Defined, DefinedExt as _, Model, Node};
+use windlass_model::model::{Defined, Model, Node};
 use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_model::snapshot::Snapshot;
 
@@ -19,7 +19,7 @@ use super::values::lines_of;
 use super::worker_login::ended_logins;
 use crate::component::definition_vars::{DefinitionVars, LineRules};
 use crate::component::variables::{Layer, VarReader, findings_in};
-use crate::component::{Components, Folder, FolderExt as _};
+use crate::component::{Components, Folder};
 
 type Vars = Map<String, Value>;
 type Declared = fn(&DefinitionVars) -> &BTreeMap<String, LineRules>;

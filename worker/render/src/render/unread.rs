@@ -5,7 +5,6 @@ use windlass_model::codes::components as codes;
 use windlass_model::finding::Finding;
 
 use super::inputs::Inputs;
-use crate::component::FolderExt as _;
 
 const OLD: &str = "ssh.port";
 const NEW: &str = "ssh.listen";

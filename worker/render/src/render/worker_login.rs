@@ -9,7 +9,6 @@ use windlass_model::model::Node;
 use super::inputs::Inputs;
 use super::lockouts::items;
 use super::vars::{place_of_var, var};
-use crate::component::FolderExt as _;
 
 type Rule = fn(&str, &Value, &Node) -> Option<Finding>;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_model::model::stack::{Mount, Storage};
-use windlass_model::model::{DefinedExt as _, Model, ModelStacksExt as _, is_system_path};
+use windlass_model::model::{Model, is_system_path};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::component::{self, Components, Folder};
 

@@ -4,7 +4,6 @@
 use windlass_engine::members::Standing;
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::model::{DefinedExt as _, DefinedNodeExt as _};
 use windlass_model::reason::ProbeFailure;
 
 use super::databases;

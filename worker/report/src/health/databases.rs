@@ -1,6 +1,6 @@
 //! Which clustered service holds a stack's database. No definition spells that out.
 
-use windlass_model::model::{Model, ModelStacksExt as _};
+use windlass_model::model::Model;
 
 /// For a database without `engine`.
 const DEFAULT_ENGINE: &str = "mariadb";

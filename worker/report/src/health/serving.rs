@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use windlass_engine::members::Standing;
-use windlass_model::model::DefinedExt as _;
 use windlass_model::snapshot::Snapshot;
 
 use super::facts::HealthFacts;

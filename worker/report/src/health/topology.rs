@@ -9,7 +9,7 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::http_routing::{Routing, reach};
 use windlass_model::model::names::HostName;
 use windlass_model::model::{Model, address_of, derive, published_address};
-use windlass_render::component::{Components, FolderExt as _};
+use windlass_render::component::Components;
 
 use super::backup_layout::awaiting_backups;
 use crate::report::site_health::SiteAnswer;

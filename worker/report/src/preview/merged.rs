@@ -2,7 +2,7 @@
 
 use windlass_engine::acceptance::reported;
 use windlass_engine::effects::{PublicChange, PublicThing};
-use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
+use windlass_engine::outcome::{Outcome, RollFailure, StuckNode};
 use windlass_engine::plan::Skipped;
 use windlass_engine::regression::Regression;
 use windlass_engine::roll::TurnAction;

@@ -57,8 +57,8 @@ pub use outcome::{Culprit, MergeResult, PostMerge, Sequel, repeats, waits};
 pub use post_merge::{comment_merged, notice, noticed, post_merge, result_comment, result_notice};
 pub use reply::{answered_comment, reply};
 pub use status::{
-    CommitState, CommitStatus, CommitStatusExt, TypedCommand, result_status, status, status_after,
-    status_merged, status_typed, status_waiting,
+    CommitState, CommitStatus, TypedCommand, result_status, status, status_after, status_merged,
+    status_typed, status_waiting,
 };
 pub use verdict::counted;
 

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_engine::roll::history::ChangeFate;
 use windlass_model::ids::ClusterName;
 
@@ -52,10 +52,7 @@ impl CommitStatus {
             context: Self::context_of(cluster),
         }
     }
-}
 
-#[easy_ext::ext(CommitStatusExt)]
-impl CommitStatus {
     pub fn context_of(cluster: &ClusterName) -> String {
         format!("windlass/{cluster}")
     }

@@ -11,7 +11,7 @@ use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::ChangeKind;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
-use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep, ReleaseStepExt as _};
+use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep};
 use windlass_model::stored::ReleaseStepKind;
 
 use super::escape::clean;

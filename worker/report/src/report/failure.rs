@@ -1,6 +1,6 @@
 //! Says in a few words what failed in a roll: "http://blog.example.org/ answered 503 on vps1".
 
-use windlass_engine::outcome::{FailureKind, RollFailure, RollFailureExt as _};
+use windlass_engine::outcome::{FailureKind, RollFailure};
 use windlass_engine::regression::Regression;
 use windlass_engine::roll::TurnAction;
 use windlass_model::gate::subject;

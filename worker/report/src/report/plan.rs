@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_engine::effects::PublicChange;
-use windlass_engine::plan::{BY_HAND, ChangeKind, FileChange, KnownGatesExt as _, Plan, Turn};
+use windlass_engine::plan::{BY_HAND, ChangeKind, FileChange, Plan, Turn};
 use windlass_model::codes::plan::MEMBER_REMOVED;
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};

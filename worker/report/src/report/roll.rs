@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use windlass_engine::acceptance::{entry_lines, reported};
-use windlass_engine::outcome::{Outcome, RollFailure, RollFailureExt as _, StuckNode};
+use windlass_engine::outcome::{Outcome, RollFailure, StuckNode};
 use windlass_engine::plan::Skipped;
 use windlass_engine::regression::Regression;
 use windlass_model::codes::nodes::FENCED;

@@ -1,6 +1,6 @@
 //! What `windlass rollback` asks, and how it ended.
 
-use windlass_engine::outcome::{Outcome, StuckNode, StuckNodeExt as _};
+use windlass_engine::outcome::{Outcome, StuckNode};
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::StuckReason;

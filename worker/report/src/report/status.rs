@@ -9,7 +9,7 @@ mod went_back;
 
 use jiff::{Timestamp, Zoned};
 
-pub use facts::{ClusterFacts, ClusterFactsExt, LastRoll, RolledBy};
+pub use facts::{ClusterFacts, LastRoll, RolledBy};
 pub use held_commit::{HeldCommit, holders};
 pub use node_stand::is_stuck;
 pub use steps::stuck_steps;

@@ -10,7 +10,6 @@ use parking_lot::Mutex;
 use windlass_model::acme::desired::Dns;
 use windlass_model::acme::{ChallengeProof, DesiredCertificate, OrderFailure};
 use windlass_model::collect::CollectMap as _;
-use windlass_model::model::challenge::ModelChallengeExt as _;
 use windlass_model::model::names::CertName;
 use windlass_model::model::{Challenge, Model};
 use windlass_model::secrets::{RenderSecrets, SecretText};

@@ -13,7 +13,6 @@ use windlass_model::acme::desired::{ChallengeTarget, Dns, Server};
 
 use super::dns_update::Texts;
 use super::resolver::{DnsLookup, Resolver};
-use crate::acme::ResolverExt as _;
 
 const TRY: Duration = Duration::from_secs(5);
 /// Between two queries to the same server.

@@ -17,7 +17,6 @@ use windlass_model::secrets::SecretText;
 use super::cloudflare::CloudflareApi;
 use super::dns_hook;
 use super::resolver::{DnsLookup, Resolver};
-use crate::acme::ResolverExt as _;
 
 /// After this the order fails, and is resumed later with its records still in place.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(120);

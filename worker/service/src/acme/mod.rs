@@ -51,7 +51,7 @@ pub use order_journal::{OpenOrder, OrderJournal};
 pub use order_runner::{OrderResult, OrderRunner, PublishError, PublishIssued};
 pub use renewal_info::{NoRenewalInfo, RenewalInfo};
 pub use renewal_request::RenewalRequest;
-pub use resolver::{DnsLookup, Resolver, ResolverExt};
+pub use resolver::{DnsLookup, Resolver};
 pub use roots::named as named_roots;
 pub use shared_orders::{OrderLock, SharedOrders};
 pub use windlass_adapters::secrets::x509::LeafCertificate;

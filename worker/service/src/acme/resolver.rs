@@ -137,10 +137,7 @@ impl Resolver {
         };
         Ok(self.servers.iter().map(server).collect())
     }
-}
 
-#[easy_ext::ext(ResolverExt)]
-impl Resolver {
     /// The first server that has an answer counts.
     pub async fn look_up<T>(
         &self,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::secrets::x509::LeafCertificate;
 use windlass_adapters::secrets::{self, Directories};
 use windlass_adapters::store::Store;

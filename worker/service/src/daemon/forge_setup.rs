@@ -1,7 +1,7 @@
 //! Checks what an operator has set up at a forge: whether the token has the rights that the worker
 //! needs, and no more, and whether the webhook's deliveries arrive.
 
-use windlass_adapters::forge::{ForgeClient, ForgeClientExt as _};
+use windlass_adapters::forge::ForgeClient;
 use windlass_adapters::ports::forge::{ForgeError, ForgeKind, ForgeReader as _, ForgeSetup as _};
 use windlass_model::ids::ClusterName;
 use windlass_report::report::message::{Level, Message, Step, Text};

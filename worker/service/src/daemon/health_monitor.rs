@@ -12,8 +12,7 @@ use jiff::Timestamp;
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
-use windlass_adapters::git::source::GitSourceExt as _;
-use windlass_adapters::node::{Nodes, SshTarget, SshTargetExt as _};
+use windlass_adapters::node::{Nodes, SshTarget};
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::members::{Standing, Wait};
 use windlass_engine::observed::{AttemptPhase, NodeState, Observed};
@@ -36,9 +35,7 @@ use crate::health::{HealthCheck, hand_changes, node_system, probe_visitors};
 use crate::members::Wanted;
 use crate::overview::pushed_keys;
 use crate::periodic::PeriodicTask;
-use crate::roll::cluster_survey::{
-    CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyCacheExt as _, SurveyFault,
-};
+use crate::roll::cluster_survey::{CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyFault};
 use crate::roll::{Probes, observe};
 
 /// Between two checks, unless `sweep` is shorter.

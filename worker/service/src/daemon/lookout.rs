@@ -24,7 +24,6 @@ use crate::deploy::report::short;
 use crate::members::{Calm, Keeper, Listener, Memory, Round, StepHost, Wanted};
 use crate::periodic::PeriodicTask;
 use crate::roll::Probes;
-use crate::roll::cluster_survey::SurveyCacheExt as _;
 
 /// Without clustered services, only another commit gives the task work.
 const IDLE_PAUSE: Duration = Duration::from_secs(60);

@@ -9,7 +9,6 @@ use anyhow::{Result, ensure};
 use jiff::Timestamp;
 use tokio::process::Command;
 use tokio::time::Instant;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::git::stored_sources;
 use windlass_engine::releases::{RolledFiles, stack_of};
 use windlass_model::ids::is_full_commit;

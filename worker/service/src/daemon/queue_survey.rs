@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use windlass_adapters::queue::{QueueBackend, QueueBackendExt as _};
+use windlass_adapters::queue::QueueBackend;
 use windlass_model::ids::ClusterName;
 
 use crate::overview::dead_events;

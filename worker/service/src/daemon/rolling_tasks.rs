@@ -15,7 +15,6 @@ use windlass_engine::plan::rolling_task::{
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::release::ReleaseTask;
-use windlass_render::component::FolderExt as _;
 
 use super::deploy_handler::DeployHandler;
 use super::rolled_commit::RolledCommit;

@@ -15,8 +15,8 @@ use windlass_adapters::queue::QueueBackend;
 use windlass_adapters::store::traffic::TrafficStore;
 use windlass_engine::observed::NodeState;
 use windlass_engine::traffic::{Resolution, SiteWatch, TrafficSlot, WatchInput};
+use windlass_model::model::Model;
 use windlass_model::model::names::Label;
-use windlass_model::model::{DefinedExt as _, Model};
 use windlass_report::report::alert::AlertKind;
 use windlass_report::report::traffic::TrafficAlert;
 
@@ -24,7 +24,6 @@ use super::deploy_handler::DeployHandler;
 use super::traffic_undo::UndoChoice;
 use crate::deploy::fleet::SshFleet;
 use crate::periodic::PeriodicTask;
-use crate::roll::cluster_survey::SurveyCacheExt as _;
 use crate::roll::observe;
 use crate::roll::survey_details::HealthSnapshot;
 use crate::traffic::{CountingEdge, SEARCHED_REPORTS, StoredWatch, TrafficView, site_history};

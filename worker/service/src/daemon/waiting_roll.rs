@@ -7,7 +7,6 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::reports::Report;
-use windlass_engine::outcome::OutcomeExt as _;
 use windlass_model::backoff;
 
 /// An image that CI is still pushing arrives within seconds.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 use windlass_adapters::git::mirror::BranchMove;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::accepted::Acceptance;
 use windlass_adapters::store::{Store, StoreError};

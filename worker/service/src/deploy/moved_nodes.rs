@@ -15,9 +15,9 @@ use windlass_adapters::ports::NodeReader;
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::{self, Inventory};
 use windlass_model::ids::NodeName;
-use windlass_model::model::{Defined, DefinedNodeExt as _, Model, Node, address_of};
+use windlass_model::model::{Defined, Model, Node, address_of};
 use windlass_model::release::ReleaseMeta;
-use windlass_render::component::{Components, FolderExt as _};
+use windlass_render::component::Components;
 
 use super::fleet::Fleet;
 use crate::pipeline::branch::Pipeline;

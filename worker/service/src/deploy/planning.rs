@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::store::Store;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{self, Outline, Plan, PlanValueExt as _};
+use windlass_engine::plan::{self, Outline, Plan};
 use windlass_engine::releases::{
     self, BranchHead, ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason, ReleaseState,
     RollCause, RollChoice, RollPurpose, RolledFiles,

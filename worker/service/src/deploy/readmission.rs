@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use windlass_adapters::git::GitError;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_engine::releases::{BranchHistory as _, area_of};
 use windlass_model::codes::git as codes;
 use windlass_model::finding::{Finding, Location};

@@ -2,12 +2,10 @@
 //! is complete.
 
 use jiff::Timestamp;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
 use windlass_adapters::store::accepted::Acceptance;
 use windlass_engine::plan::Plan;
-use windlass_engine::regression::ComparisonExt as _;
 use windlass_engine::releases::{RollCause, RollChoice};
 use windlass_engine::roll::history::narrow_reasons;
 use windlass_engine::traffic::TrafficGate;
@@ -30,8 +28,7 @@ use super::roller::Roller;
 use crate::acme::OrderJournal;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
-use crate::pipeline::prepare::RenderedCommitExt as _;
-use crate::roll::{Probes, ProbesExt as _, RollPermit, traffic_gate};
+use crate::roll::{Probes, RollPermit, traffic_gate};
 use crate::traffic::{SEARCHED_REPORTS, SiteVersions, site_history, site_versions};
 
 pub use super::results::EventResult;

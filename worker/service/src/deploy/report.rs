@@ -4,10 +4,9 @@
 use jiff::Timestamp;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::queue::{Event, EventKind};
-use windlass_adapters::store::latest_roll::ReportExt as _;
 use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::{Store, StoreError};
-use windlass_engine::outcome::{Outcome, OutcomeExt as _, RollFailure, StuckNode};
+use windlass_engine::outcome::{Outcome, RollFailure, StuckNode};
 use windlass_engine::plan::Skipped;
 use windlass_model::finding::Severity;
 use windlass_model::ids::{ClusterName, NodeName, short_commit};

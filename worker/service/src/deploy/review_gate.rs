@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use windlass_adapters::git::mirror::BranchMove;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::ports::NodeReader;
 use windlass_engine::effects::shown_between;
 use windlass_engine::observed::Observed;
@@ -26,7 +25,7 @@ use super::report::Reports;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
 use crate::pipeline::plan::old_contents;
-use crate::pipeline::prepare::{PreparedCommit, RenderedCommit, RenderedCommitExt as _};
+use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use crate::preview::{assemble, outside};
 
 /// A request whose merge is part of the commit to roll.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_adapters::ports::Fence;
 use windlass_adapters::queue::{Event, OperatorRequest, RollbackRequest};
-use windlass_adapters::store::latest_roll::{LatestRoll, LatestRollExt as _, ROLLBACK};
+use windlass_adapters::store::latest_roll::{LatestRoll, ROLLBACK};
 use windlass_engine::observed::{AttemptPhase, Observed};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{TakingBack, taken_back_by_majority};

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use anyhow::Context as _;
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_adapters::store::Store;
 use windlass_engine::outcome::Outcome;

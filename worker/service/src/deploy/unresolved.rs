@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::{Store, StoreError};
 use windlass_engine::outcome::Outcome;

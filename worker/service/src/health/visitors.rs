@@ -21,7 +21,7 @@ use windlass_report::health::{
     ZoneStatus, split_url,
 };
 use windlass_report::report::site_health::SiteAnswer;
-use windlass_report::report::status::{ClusterFacts, ClusterFactsExt as _};
+use windlass_report::report::status::ClusterFacts;
 
 use super::visitor_prober::VisitorProber;
 

@@ -16,15 +16,14 @@ use windlass_engine::members::policy::{
     self, LONGEST_INTERVAL, MembershipAction, MembershipPause, SHORTEST_INTERVAL,
 };
 use windlass_engine::members::{
-    ComponentLook, ComponentLookDeferredExt as _, ComponentLookPolicyExt as _,
-    ComponentLookStandingExt as _, ComponentLookStepsExt as _, ComponentMemory, ComponentView,
-    DueStep, JobKind, Machines, Standing, StepBatch, Wait, Watched,
+    ComponentLook, ComponentMemory, ComponentView, DueStep, JobKind, Machines, Standing, StepBatch,
+    Wait, Watched,
 };
 use windlass_engine::observed::Observed;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::Model;
-use windlass_render::component::{Components, FolderExt as _};
+use windlass_render::component::Components;
 
 use super::jobs;
 use super::listener::{Listener, StepHost};

@@ -10,9 +10,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::members::policy::LONGEST_INTERVAL;
-use windlass_engine::members::{
-    ComponentLook, ComponentLookDeferredExt as _, DueStep, LaterBatch, OVERDUE_AFTER, RunningStep,
-};
+use windlass_engine::members::{ComponentLook, DueStep, LaterBatch, OVERDUE_AFTER, RunningStep};
 use windlass_engine::observed::Observed;
 use windlass_model::ids::{ComponentName, Digest};
 use windlass_report::report;

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use windlass_adapters::store::reports::Report;
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_model::ids::Digest;
 use windlass_report::preview::repeats;
 use windlass_report::report::alert::{Alert, AlertKey, AlertKind, Alerts};
@@ -19,7 +19,7 @@ use windlass_report::report::public::Public as _;
 
 use super::notification::{Notification, NotificationChange};
 use super::wording::{self, ReminderReason, report_message};
-use crate::overview::compat::ConcernKind;
+use crate::overview::alert_class::AlertClass;
 use crate::overview::of_reports::{is_about_nodes, is_inconclusive, kind_of};
 use crate::overview::paths;
 
@@ -63,13 +63,13 @@ pub(super) struct AnnouncedState {
     /// A failed roll was announced, and no good one since; with whether it was urgent.
     failed: Option<bool>,
     /// A report of this kind was announced, and its alert has not been seen yet.
-    awaited: Option<ConcernKind>,
+    awaited: Option<AlertClass>,
     open: BTreeMap<String, AnnouncedAlert>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct AnnouncedAlert {
-    kind: ConcernKind,
+    kind: AlertClass,
     subject: String,
     /// As announced last.
     headline: String,
@@ -109,7 +109,7 @@ impl AnnouncedState {
     }
 
     pub(super) fn has_announced(&self, alert: &AlertKey) -> bool {
-        let key = key(ConcernKind::of(alert.kind), &alert.subject);
+        let key = key(AlertClass::of(alert.kind), &alert.subject);
         self.open.get(&key).is_some_and(|open| open.announced)
     }
 
@@ -140,7 +140,7 @@ impl AnnouncedState {
         };
         let mut gone = std::mem::take(&mut self.open);
         for alert in &alerts.open {
-            let key = key(ConcernKind::of(alert.key.kind), &alert.key.subject);
+            let key = key(AlertClass::of(alert.key.kind), &alert.key.subject);
             let known = gone.remove(&key).or_else(|| self.open.remove(&key));
             let Some(mut open) = self.track(known, alert, poll.now) else {
                 continue;
@@ -172,7 +172,7 @@ impl AnnouncedState {
         now: Timestamp,
     ) -> Option<AnnouncedAlert> {
         let mut new = AnnouncedAlert {
-            kind: ConcernKind::of(alert.key.kind),
+            kind: AlertClass::of(alert.key.kind),
             subject: alert.key.subject.clone(),
             headline: String::new(),
             path: String::new(),
@@ -215,7 +215,7 @@ impl AnnouncedState {
 
     fn of_report(&mut self, report: &Report, poll: &ClusterPoll<'_>) -> Option<Announcement> {
         let is_history = report.ended < self.since || later(report.ended, DAY) < poll.now;
-        let alert = key(ConcernKind::of(AlertKind::RolledBack), &report.commit);
+        let alert = key(AlertClass::of(AlertKind::RolledBack), &report.commit);
         let waits_again = report.outcome.waits_for_action() && self.open.contains_key(&alert);
         if is_history || is_inconclusive(report) || waits_again || is_effect(report, poll) {
             return None;
@@ -233,7 +233,7 @@ impl AnnouncedState {
                     && open.subject != report.commit
                     && self
                         .open
-                        .contains_key(&key(ConcernKind::of(open.kind), &open.subject))
+                        .contains_key(&key(AlertClass::of(open.kind), &open.subject))
             });
         let mut failed = self.failed.take().filter(|_| !is_unresolved);
         for open in self.open.values_mut().filter(|open| open.is_of_roll()) {
@@ -243,7 +243,7 @@ impl AnnouncedState {
                 failed = failed.max(Some(open.urgent));
             }
         }
-        self.awaited = kind.map(ConcernKind::of);
+        self.awaited = kind.map(AlertClass::of);
         let is_stuck = kind == Some(AlertKind::Stuck);
         let (change, urgent) = match (kind, failed, &report.outcome) {
             (Some(_), ..) => {
@@ -259,7 +259,7 @@ impl AnnouncedState {
         let path = paths::of_roll(poll.cluster, report.id);
         let message = report_message(report, change);
         let notification = Notification {
-            kind: kind.map_or_else(|| "roll".to_owned(), |kind| ConcernKind::of(kind).word()),
+            kind: kind.map_or_else(|| "roll".to_owned(), |kind| AlertClass::of(kind).word()),
             subject: report.commit.clone(),
             urgent,
             ..Notification::new(change, poll.cluster, &message, report.ended)
@@ -420,7 +420,7 @@ fn is_effect(report: &Report, poll: &ClusterPoll<'_>) -> bool {
     repeats(&report.outcome) || ((is_silenced || is_followed) && is_about_nodes(findings))
 }
 
-fn key(kind: ConcernKind, subject: &str) -> String {
+fn key(kind: AlertClass, subject: &str) -> String {
     format!("{}/{subject}", kind.word())
 }
 

@@ -8,7 +8,6 @@ use reqwest::Method;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use windlass_adapters::store::Store;
-use windlass_adapters::store::notifications::StoreExt as _;
 
 use super::attempt::{NotifyError, SendAttempt, SendOptions, SendRetry};
 use super::audience::PollVerdict;

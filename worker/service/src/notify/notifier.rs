@@ -11,7 +11,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use windlass_adapters::ports::SharedStore;
-use windlass_adapters::store::notifications::{NotificationBatch, StoreExt as _};
+use windlass_adapters::store::notifications::NotificationBatch;
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_report::report::alert::{AlertKind, Alerts};

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use windlass_adapters::store::notifications::{DeliveryResult, OutboxRow, StoreExt as _};
+use windlass_adapters::store::notifications::{DeliveryResult, OutboxRow};
 use windlass_adapters::store::{Store, StoreError};
 use windlass_model::backoff;
 

@@ -1,7 +1,6 @@
 //! The one sentence about a cluster: the worst that is true.
 
-use windlass_adapters::store::latest_roll::ReportExt as _;
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_report::health::{HealthState, TrackedAlert};
 use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::message::{Level, Message, Text};

@@ -20,7 +20,7 @@ use windlass_report::report::status::RolledBy;
 use super::latest::went_back;
 use super::paths;
 use crate::certificates::CertificateStatus;
-use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey, SurveyCacheExt as _};
+use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey};
 use crate::roll::survey_details::SurveyDetails;
 use crate::roll::trace::RollTrace;
 use crate::worker_state::Api;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use jiff::Zoned;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::{Attempt, AttemptPhase, NodeState, Observed};
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_model::fence::generation;
 use windlass_model::finding::Severity;
 use windlass_model::ids::NodeName;

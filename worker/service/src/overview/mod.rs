@@ -1,7 +1,7 @@
 //! What the worker knows of a cluster, for people: the page, the summary, notifications and metrics
 //! read it here, so that they agree. Nothing is decided by it.
 
-pub mod compat;
+pub(crate) mod alert_class;
 pub mod dead_events;
 pub(crate) mod deployment;
 mod gather;

@@ -1,6 +1,5 @@
 //! The alert that the latest report leaves: a commit that went back or was refused.
 
-use windlass_adapters::store::latest_roll::ReportExt as _;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::releases::AppChange;

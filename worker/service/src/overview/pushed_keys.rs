@@ -5,7 +5,7 @@
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::latest_roll::ROLLBACK;
 use windlass_adapters::store::reports::Report;
-use windlass_model::model::{DefinedExt as _, Model};
+use windlass_model::model::Model;
 
 /// Whether the report's commit was the branch's newest, and got as far as a plan.
 pub fn is_planned_push(report: &Report) -> bool {

@@ -13,7 +13,7 @@ use windlass_model::acme::served::ServedStatus;
 use windlass_model::codes::{Code, checks, plan};
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::{Digest, NodeName};
-use windlass_model::model::{DefinedExt as _, Model};
+use windlass_model::model::Model;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::health::{
     AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, HealthTopology,
@@ -27,16 +27,13 @@ use windlass_report::report::status::ClusterFacts;
 use windlass_report::report::terminal::Layout;
 
 use super::ClusterOverview;
-use super::compat::{ConcernKind, Overview};
 use super::headline::{StateMark, headline};
 use super::known::KnownCluster;
 use super::short_status::{ShortStatus, StatusVerdict};
 use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
 use crate::overview::pushed_keys;
-use crate::roll::cluster_survey::{
-    ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyCacheExt as _, SurveyFault,
-};
+use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
 use crate::roll::survey_details::{HealthSnapshot, RollbackTurn, SurveyDetails};
 
 fn vps1() -> NodeName {
@@ -358,19 +355,18 @@ fn the_nodes_that_a_certificate_is_about_are_told_from_those_that_do_not_answer(
 }
 
 #[test]
-fn the_released_overview_has_the_same_alerts_with_their_views() {
+fn each_alert_leads_to_its_view() {
     let away = known(&[(SurveyFault::Away(vps1()), 60, 3)]);
-    let concerns = Overview::new(refused(away, plan::QUORUM, "push")).concerns;
-    let open = concerns.open.iter();
-    let open = open.map(|concern| (concern.kind, concern.path.as_str(), concern.silenced));
+    let overview = ClusterOverview::new(refused(away, plan::QUORUM, "push"));
+    let open = overview.alerts.open.iter();
+    let open = open.map(|alert| (overview.known.alert_path(alert), alert.silenced));
     assert_eq!(
         Vec::from_iter(open),
         [
-            (ConcernKind::NodeAway, "/clusters/demo/nodes/vps1", false),
-            (ConcernKind::Refused, "/clusters/demo/rolls/1", true),
+            ("/clusters/demo/nodes/vps1".to_owned(), false),
+            ("/clusters/demo/rolls/1".to_owned(), true),
         ]
     );
-    assert!(concerns.unknown.contains(&ConcernKind::Certificate));
 }
 
 #[test]

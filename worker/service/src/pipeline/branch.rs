@@ -6,7 +6,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::check::Checker;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::secrets::Directories;
 use windlass_model::codes::git as codes;
 use windlass_model::finding::{Finding, Location};

@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
-use windlass_engine::plan::{self, Inventory, Outline, Plan, PlanCautionsExt as _};
+use windlass_engine::plan::{self, Inventory, Outline, Plan};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::release::Release;
 
 use super::prepare::RenderedCommit;
-use crate::pipeline::prepare::RenderedCommitExt as _;
 
 /// The plan of merging `head` into `base`.
 pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan {

@@ -8,9 +8,7 @@ use jiff::Timestamp;
 use windlass_adapters::ports::NodeReader;
 use windlass_engine::observed::Observed;
 use windlass_engine::plan::harm::DefinitionChange;
-use windlass_engine::plan::{
-    self, Adopt, Inventory, Outline, Plan, PlanCautionsExt as _, PlanningContext,
-};
+use windlass_engine::plan::{self, Adopt, Inventory, Outline, Plan, PlanningContext};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::model::regressions::RegressionId;
@@ -19,7 +17,6 @@ use windlass_model::release::{Bundle, Release};
 use windlass_model::snapshot::Snapshot;
 
 use super::prepare::{PreparedCommit, RenderedCommit};
-use crate::pipeline::prepare::RenderedCommitExt as _;
 
 /// Options that an operator gives for a plan.
 #[derive(Debug, Clone, Default)]

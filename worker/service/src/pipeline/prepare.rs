@@ -8,7 +8,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
-use windlass_adapters::check::{Cancelled, CheckCache, Checker, CheckerExt as _, Progress};
+use windlass_adapters::check::{Cancelled, CheckCache, Checker, Progress};
 use windlass_adapters::secrets::repository::{self, DecryptedCache};
 use windlass_adapters::secrets::{self, Directories};
 use windlass_engine::members;
@@ -54,7 +54,6 @@ pub struct RenderedCommit {
     pub bundle: Arc<Bundle>,
 }
 
-#[easy_ext::ext(RenderedCommitExt)]
 impl RenderedCommit {
     pub fn comparison(&self, plan: &Plan) -> Comparison {
         Comparison::new(&self.model, &self.components, &self.bundle, plan)

@@ -11,7 +11,7 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::gate::Sources;
 use windlass_model::ids::Digest;
 use windlass_model::model;
-use windlass_model::release::{Bundle, OfferedPort, Release, ReleaseMeta, ReleaseMetaExt as _};
+use windlass_model::release::{Bundle, OfferedPort, Release, ReleaseMeta};
 use windlass_model::secrets::{CertificateFacts, RenderSecrets, SecretText};
 use windlass_model::snapshot::{Snapshot, SnapshotEntry};
 use windlass_render::component;

@@ -1,7 +1,6 @@
 //! Adds to a preview what only the worker's reports know of the branch: that it was rewound or is on
 //! hold, or that it contains a change that failed.
 
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::store::{Store, StoreError};
 use windlass_engine::releases::{AppChange, ReleaseBacklog, area_of};
 use windlass_engine::roll::history::ChangeFate;

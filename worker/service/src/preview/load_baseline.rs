@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_engine::observed::Observed;
 use windlass_model::ids::is_full_commit;
 

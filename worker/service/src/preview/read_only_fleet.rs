@@ -13,7 +13,7 @@ use windlass_adapters::node::{CONNECT_TIMEOUT, Nodes, SshLogin, SshTarget};
 use windlass_adapters::ports::{NodeError, NodeReader};
 use windlass_engine::observed::NodeState;
 use windlass_model::ids::{NodeName, NodePath};
-use windlass_model::model::{DefinedNodeExt as _, Model};
+use windlass_model::model::Model;
 
 /// As long as `ssh` keeps an unused connection. Not longer, because the connections' files are in
 /// the temporary folder, which systems clean up.

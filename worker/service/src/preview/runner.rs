@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use windlass_adapters::git::merge::Merged;
 use windlass_adapters::secrets;
 use windlass_engine::observed::Observed;
-use windlass_engine::plan::{Inventory, Plan, PlanCautionsExt as _, harm};
+use windlass_engine::plan::{Inventory, Plan, harm};
 use windlass_engine::roll::history::narrow_reasons;
 use windlass_model::codes::checks;
 use windlass_model::finding::{Finding, Findings, Severity};

@@ -3,7 +3,6 @@
 //! and from Git: a forged or outdated webhook can cause work, but no wrong result.
 
 pub mod comment_commands;
-pub mod compat;
 pub mod error;
 pub mod handler;
 pub mod merged_requests;

@@ -9,13 +9,13 @@ use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use uuid::Uuid;
-use windlass_adapters::forge::{ForgeClient, ForgeClientExt as _};
+use windlass_adapters::forge::ForgeClient;
 use windlass_adapters::ports::forge::{ForgeError, ForgeReader as _, ListedRequest};
 use windlass_adapters::queue::{Event, EventKind, EventQueue as _, QueueBackend, RequestChanged};
 use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_model::ids::ClusterName;
-use windlass_report::preview::{CommitStatus, CommitStatusExt as _};
+use windlass_report::preview::CommitStatus;
 
 use crate::deploy::unresolved;
 use crate::periodic::PeriodicTask;

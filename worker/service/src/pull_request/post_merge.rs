@@ -10,7 +10,7 @@ use windlass_adapters::ports::forge::{ForgeRequest, ForgeWriter};
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::ReviewState;
 use windlass_model::finding::Severity;
 use windlass_model::ids::{Digest, is_full_commit};

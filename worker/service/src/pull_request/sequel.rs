@@ -2,7 +2,6 @@
 //! another's failure nor credited with a rollout that reverts it.
 
 use windlass_adapters::git::mirror::BranchMove;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::requests::PullRequestRecord;

@@ -3,9 +3,7 @@
 
 use tokio::time::{Duration, sleep, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::regression::{
-    Comparison, ComparisonExt as _, ComparisonWarning, OwnerAccess, Regression,
-};
+use windlass_engine::regression::{Comparison, ComparisonWarning, OwnerAccess, Regression};
 use windlass_engine::roll::{RollEvent, TurnAction};
 use windlass_model::ids::NodeName;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_model::model::{Model, ModelStacksExt as _};
+use windlass_model::model::Model;
 use windlass_model::snapshot::Snapshot;
 use windlass_model::yaml::as_tree;
 use windlass_report::report::message::Text;

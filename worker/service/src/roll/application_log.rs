@@ -6,7 +6,7 @@ use windlass_adapters::ports::NodeWriter;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
 use windlass_model::release::{ReleaseMeta, ReleaseTask};
-use windlass_render::component::TaskArguments as _;
+use windlass_render::component::bind_arguments;
 use windlass_render::render::shell_quote;
 use windlass_report::health::HealthFacts;
 
@@ -73,7 +73,7 @@ fn script(task: &ReleaseTask, application: &str, option: Option<&str>) -> Option
     if task.is_disruptive() || task.turn || task.terminal || task.has_input || task.at.is_some() {
         return None;
     }
-    let arguments = task.bind(&[application.to_owned()]).ok()?;
+    let arguments = bind_arguments(task, &[application.to_owned()]).ok()?;
     let variables = arguments
         .iter()
         .map(|(name, value)| shell_quote(&format!("{name}={value}")));

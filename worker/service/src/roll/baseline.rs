@@ -10,8 +10,7 @@ use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{Plan, PortProbe};
 use windlass_engine::regression::answer::NodeQueries;
 use windlass_engine::regression::{
-    Behaviour, BehaviourChecksExt as _, Comparison, ComparisonExt as _, MachineFacts, ProbeAnswer,
-    ProbeQuery, RollBaseline, RollBaselineExt as _, TimedQuery,
+    Behaviour, Comparison, MachineFacts, ProbeAnswer, ProbeQuery, RollBaseline, TimedQuery,
 };
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
@@ -179,7 +178,6 @@ async fn with_redials(
     answers
 }
 
-#[easy_ext::ext(ProbesExt)]
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Adds the first part of what each turn is compared with: the machines' facts, which staging
     /// may change by installing packages.

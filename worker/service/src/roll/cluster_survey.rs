@@ -201,10 +201,7 @@ impl SurveyCache {
             }));
         });
     }
-}
 
-#[easy_ext::ext(SurveyCacheExt)]
-impl SurveyCache {
     pub fn with_details(&self, cluster: &ClusterName) -> (ClusterSurvey, SurveyDetails) {
         self.0.lock().get(cluster).cloned().unwrap_or_default()
     }

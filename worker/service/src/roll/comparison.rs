@@ -10,8 +10,7 @@ use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::ApplicationRoll;
 use windlass_engine::regression::{
-    Behaviour, BehaviourChecksExt as _, Comparison, ComparisonExt as _, ComparisonWarning,
-    Regression, RollBaseline, RollBaselineExt as _, TurnScope,
+    Behaviour, Comparison, ComparisonWarning, Regression, RollBaseline, TurnScope,
 };
 use windlass_engine::roll::{Hold, RollEvent, RollStep, TurnAction, repeated};
 use windlass_model::ids::NodeName;

@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::ApplicationRoll;
-use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateEvaluatorExt as _, GateVerdict};
+use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_engine::roll::{Hold, HoldPurpose, RollEvent, TurnAction};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};

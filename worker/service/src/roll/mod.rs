@@ -37,7 +37,6 @@ pub mod turns;
 #[cfg(test)]
 mod tests;
 
-pub use baseline::ProbesExt;
 pub use driver::Driver;
 pub use error::RollError;
 pub use journal::{Journal, JournalError, OpenRoll, RollId, StoreJournal};

@@ -8,7 +8,7 @@ use tokio::task::{AbortHandle, Id, JoinError, JoinSet};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::roll::{
-    JournalEntry, RollEvent, RollState, RollStateExt as _, RollStep, TurnAction, TurnPhase, next,
+    JournalEntry, RollEvent, RollState, RollStep, TurnAction, TurnPhase, next,
 };
 use windlass_model::ids::{ComponentName, NodeName};
 

@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::regression::{RollBaseline, RollBaselineExt as _};
+use windlass_engine::regression::RollBaseline;
 use windlass_engine::roll::{RollEvent, Survey};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::NodeName;

@@ -11,8 +11,8 @@ use windlass_adapters::store::StoreError;
 use windlass_adapters::store::traffic::TrafficStore;
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::traffic::{CountGaps, CountLoss, Resolution, SiteTraffic};
+use windlass_model::model::Model;
 use windlass_model::model::names::Label;
-use windlass_model::model::{DefinedExt as _, Model};
 use windlass_report::report::traffic::{GapSummary, SiteSummary, TrafficSummary};
 
 use super::edges::CountingEdge;

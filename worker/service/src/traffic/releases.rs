@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::traffic::{ReleaseResult, SiteRelease, lineage};
 use windlass_model::model::names::Label;
-use windlass_model::model::{Defined, DefinedExt as _, Site};
+use windlass_model::model::{Defined, Site};
 
 use super::versions::SiteVersions;
 

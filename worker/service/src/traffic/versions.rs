@@ -3,7 +3,7 @@
 use windlass_engine::traffic::is_return;
 use windlass_model::model::names::Label;
 use windlass_model::model::stack::{Service, Stack};
-use windlass_model::model::{self, DefinedExt as _, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_model::snapshot::Snapshot;
 
 /// A site in one commit.

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_adapters::git::folder_versions::FolderVersions;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_model::model::names::Label;
-use windlass_model::model::{self, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::repeats;
 use windlass_report::report::message::Text;

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use windlass_model::ids::NodeName;
 use windlass_model::release::{Command, ReleaseMeta, ReleaseTask};
-use windlass_render::component::TaskArguments as _;
+use windlass_render::component::bind_arguments;
 use windlass_render::render::shell_quote;
 
 #[derive(Debug, Clone, Default)]
@@ -64,7 +64,7 @@ impl RollingRequest {
         let task = tasks.find(|task| task.turn && task.id() == self.task)?;
         let words = Vec::from_iter(self.words.iter().map(|word| shell_quote(word)));
         let mut run = format!("set -- {}\n", words.join(" "));
-        for (name, value) in task.bind(&self.arguments).ok()? {
+        for (name, value) in bind_arguments(task, &self.arguments).ok()? {
             let _ = writeln!(run, "export {name}={}", shell_quote(&value));
         }
         Some(Command {

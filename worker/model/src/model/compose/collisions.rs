@@ -7,7 +7,7 @@ use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::ids::NodeName;
 use crate::model::crosscheck::well_known;
-use crate::model::{DefinedForwardExt as _, Model, Placement};
+use crate::model::{Model, Placement};
 
 struct Holder {
     who: String,

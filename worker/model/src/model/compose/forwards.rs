@@ -8,7 +8,7 @@ use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::model::ports::PortRange;
 use crate::model::scalars::Port;
-use crate::model::{Defined, DefinedExt as _, DefinedForwardExt as _, Forward, Model};
+use crate::model::{Defined, Forward, Model};
 use crate::snapshot::Snapshot;
 use crate::yaml::At;
 

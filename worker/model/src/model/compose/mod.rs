@@ -135,7 +135,7 @@ pub(super) fn load(snapshot: &Snapshot, model: &mut Model, findings: &mut Findin
     attach(model, stacks);
 }
 
-/// Keeps each stack beside its JSON, for `ModelStacksExt`.
+/// Keeps each stack beside its JSON, for `Model::stacks`.
 fn attach(model: &mut Model, stacks: Vec<Stack>) {
     for mut stack in stacks {
         for build in stack.builds.values_mut() {

@@ -11,7 +11,7 @@ use crate::codes::definitions as codes;
 use crate::ids::NodeName;
 use crate::model::Model;
 use crate::model::crosscheck::well_known;
-use crate::model::selector::{Selector, SelectorExt as _};
+use crate::model::selector::Selector;
 use crate::snapshot::Snapshot;
 use crate::yaml::as_tree;
 

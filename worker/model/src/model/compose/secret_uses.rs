@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::stack::Service;
 use super::text::{Interpolated, Piece};
-use crate::model::{Model, ModelStacksExt as _};
+use crate::model::Model;
 
 const DATABASES: &str = "DB DATABASE DATASOURCE SQL PG PGSQL PSQL POSTGRES POSTGRESQL POSTGIS MYSQL MYSQL2 MYSQLADMIN MARIADB TRILOGY ECTO PGPASSWORD DBPASS DBPASSWORD";
 const PASSWORD_ENDINGS: [&str; 5] = ["PASSWORD", "PASSWD", "PASS", "PWD", "PW"];

@@ -7,7 +7,7 @@ use crate::codes::{Code, definitions as codes};
 use crate::finding::{Finding, Findings};
 use crate::model::definitions::{Upstream, UpstreamForm};
 use crate::model::scalars::Port;
-use crate::model::{Defined, DefinedExt as _, Model, Site};
+use crate::model::{Defined, Model, Site};
 use crate::yaml::{At, nearest};
 
 /// A site that cannot be resolved leaves the model, so that no other check blames it again.

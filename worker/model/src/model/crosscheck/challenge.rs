@@ -5,7 +5,7 @@ use super::unknown::unknown;
 use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
-use crate::model::challenge::{self, Alias, ModelChallengeExt as _};
+use crate::model::challenge::{self, Alias};
 use crate::model::http_routing::closest;
 use crate::model::names::{DomainName, Label, is_under};
 use crate::model::record_set::{RecordSet, relative};

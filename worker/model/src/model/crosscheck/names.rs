@@ -8,7 +8,7 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Findings, Location};
 use crate::model::selector::Selector;
-use crate::model::{ModelPlacementExt as _, Placement, Wave};
+use crate::model::{Placement, Wave};
 use crate::yaml::nearest;
 
 /// The hint for a node that `order` lists and that has no file.

@@ -6,7 +6,7 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
-use crate::model::{DefinedNodeExt as _, Model, Wave};
+use crate::model::{Model, Wave};
 use crate::yaml::At;
 
 /// Waves are not empty, and no node is in two of them.

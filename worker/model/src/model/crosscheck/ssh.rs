@@ -6,7 +6,7 @@ use super::view::View;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings};
 use crate::ids::NodeName;
-use crate::model::{Defined, DefinedNodeExt as _, Model, Node, address_of, has_family};
+use crate::model::{Defined, Model, Node, address_of, has_family};
 use crate::yaml::At;
 
 /// Host keys of sshd: the type, and how the key itself begins in base64 (its type once more).

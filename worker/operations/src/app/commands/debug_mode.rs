@@ -2,7 +2,7 @@
 
 use anyhow::{Result, bail};
 use windlass_model::model::stack::{ServiceKind, Stack};
-use windlass_model::model::{self, DefinedExt as _, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_report::report::message::Text;
 
 use crate::app::compose::file::ComposeFile;

@@ -1,8 +1,8 @@
 //! Opens an application for a change, commits that, and pushes it or names the next step.
 
 use anyhow::{Context as _, Result};
+use windlass_model::model::Model;
 use windlass_model::model::stack::Stack;
-use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::message::Message;
 
 use super::own_checkout::git_in;

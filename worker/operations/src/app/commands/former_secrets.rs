@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Result, bail, ensure};
 use windlass_model::model::compose_syntax::variables_in;
 use windlass_model::model::stack::{Interpolated, Stack};
-use windlass_model::model::{self, Model, ModelNamedSecretsExt as _, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_report::report::message::Text;
 
 use crate::app::compose::env_file::EnvFile;

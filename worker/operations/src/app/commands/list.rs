@@ -8,7 +8,7 @@ use jiff::{Timestamp, Zoned};
 use windlass_engine::releases::ReleaseRecord;
 use windlass_engine::stored::node_releases;
 use windlass_model::ids::is_full_commit;
-use windlass_model::model::{DefinedExt as _, Model, ModelStacksExt as _};
+use windlass_model::model::Model;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::escape::clean;
 use windlass_report::report::times::moment;

@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use windlass_adapters::secrets::generate;
 use windlass_model::ids::Digest;
-use windlass_model::model::{self, DefinedExt as _, Model, Site};
+use windlass_model::model::{self, Model, Site};
 use windlass_report::report::message::{Level, Message, Text};
 
 use super::delivery::AppEdit;

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use crate::app::names::label;
 use anyhow::{Context as _, Result, bail};
 use windlass_adapters::git::checkout;
-use windlass_model::model::ModelStacksExt as _;
 use windlass_model::model::git_address::repository_key;
 use windlass_model::model::names::Label;
 

@@ -2,8 +2,8 @@
 
 use anyhow::{Result, ensure};
 use windlass_model::finding::Findings;
+use windlass_model::model;
 use windlass_model::model::stack::{Replacement, ServiceKind, Stack};
-use windlass_model::model::{self, ModelStacksExt as _};
 use windlass_report::report::findings;
 use windlass_report::report::message::{Level, Message, Text};
 

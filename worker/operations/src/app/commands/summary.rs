@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use windlass_model::finding::{Finding, Findings, Severity};
+use windlass_model::model::Model;
 use windlass_model::model::stack::{Replacement, Service, ServiceKind, Stack};
-use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_report::report::terminal::Layout;

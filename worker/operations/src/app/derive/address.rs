@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, Result, ensure};
 use windlass_model::model::compose_syntax::is_password;
 use windlass_model::model::stack::Stack;
-use windlass_model::model::{Defined, DefinedExt as _, Site};
+use windlass_model::model::{Defined, Site};
 use windlass_report::report::message::Text;
 
 use super::draft::{Difference, StackDraft};

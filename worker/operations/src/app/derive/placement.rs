@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use windlass_model::model::Model;
 use windlass_model::model::compose_syntax::is_backend;
 use windlass_model::model::stack::{Replacement, Service, Stack};
-use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::message::Text;
 
 use super::draft::{Difference, StackDraft};

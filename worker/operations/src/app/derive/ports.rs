@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result};
-use windlass_model::model::{Model, ModelStacksExt as _};
+use windlass_model::model::Model;
 use windlass_report::report::message::Text;
 
 use super::draft::StackDraft;

@@ -2,7 +2,6 @@
 
 use anyhow::Result;
 use serde_json::Value;
-use windlass_model::model::ModelStacksExt as _;
 use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::model::stack::Stack;
 use windlass_report::report::message::Text;

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
-use windlass_model::model::ModelStacksExt as _;
 use windlass_report::report::message::Text;
 
 use super::draft::{Difference, StackDraft};

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
+use windlass_model::model::Model;
 use windlass_model::model::stack::Stack;
-use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_model::yaml::Written;
 
 use super::draft::StackDraft;

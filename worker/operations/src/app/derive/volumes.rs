@@ -6,8 +6,8 @@ use anyhow::{Result, bail, ensure};
 use serde_json::Value;
 use windlass_model::codes::definitions::STACK_PLACEMENT;
 use windlass_model::finding::Findings;
+use windlass_model::model;
 use windlass_model::model::stack::Stack;
-use windlass_model::model::{self, ModelStacksExt as _};
 use windlass_report::report::message::Text;
 
 use super::draft::{Difference, StackDraft};

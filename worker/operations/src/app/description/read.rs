@@ -5,7 +5,7 @@ use anyhow::{Result, bail, ensure};
 use windlass_model::collect::prefer;
 use windlass_model::model::compose_syntax::ImageName;
 use windlass_model::model::stack::{DatabaseEngine, ServiceKind, Stack};
-use windlass_model::model::{DefinedExt as _, Model, Site};
+use windlass_model::model::{Model, Site};
 
 use super::types::{AppDescription, AppSite, DescribedDatabase, DescribedRedis, HealthPath};
 use crate::app::compose::file::{ComposeFile, leaves};

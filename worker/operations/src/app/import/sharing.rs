@@ -6,8 +6,8 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
+use windlass_model::model::is_system_path;
 use windlass_model::model::stack::{Mount, Stack, Storage};
-use windlass_model::model::{ModelStacksExt as _, is_system_path};
 use windlass_report::report::message::Text;
 
 use crate::app::compose::file::ComposeFile;

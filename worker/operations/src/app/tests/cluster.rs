@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
 use windlass_model::model::stack::Stack;
-use windlass_model::model::{self, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_report::report::message::Text;
 
 use crate::app::commands::env::VariableChanges;

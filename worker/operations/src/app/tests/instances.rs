@@ -1,7 +1,6 @@
 //! `app stop`, `start`, `scale` and `maintenance`.
 
 use anyhow::Result;
-use windlass_model::model::DefinedExt as _;
 
 use super::cluster::{COMPOSE, Cluster, IMAGE, Outcome};
 use crate::app::commands::{instances, maintenance, rollback};

@@ -68,66 +68,66 @@ pub(crate) fn has_required_argument(args: &Map<String, Value>) -> bool {
     types.iter().any(|(_, var_type)| is_required(var_type))
 }
 
-#[easy_ext::ext(TaskArguments)]
-impl ReleaseTask {
-    /// "windlass run stacks logs STACK [SERVICE]".
-    pub fn usage(&self) -> String {
-        let (types, _) = argument_types(&self.args);
-        let words = types.iter().map(|(name, var_type)| {
-            let name = name.to_uppercase();
-            if is_required(var_type) {
-                format!(" {name}")
-            } else {
-                format!(" [{name}]")
-            }
-        });
-        self.label() + &String::from_iter(words)
-    }
+/// "windlass run stacks logs STACK [SERVICE]".
+pub fn task_usage(task: &ReleaseTask) -> String {
+    let (types, _) = argument_types(&task.args);
+    let words = types.iter().map(|(name, var_type)| {
+        let name = name.to_uppercase();
+        if is_required(var_type) {
+            format!(" {name}")
+        } else {
+            format!(" [{name}]")
+        }
+    });
+    task.label() + &String::from_iter(words)
+}
 
-    /// A line for each argument: its description or what it takes, and its default.
-    pub fn argument_help(&self) -> Vec<String> {
-        let (types, _) = argument_types(&self.args);
-        let lines = types.iter().map(|(name, var_type)| {
-            let about = match var_type.description.as_str() {
-                "" => takes(var_type),
-                description => description.to_owned(),
-            };
-            let default = var_type.written_default.as_ref().and_then(spelling);
-            let default = default.map(|value| format!(" (default: {value})"));
-            format!("{name}: {about}{}", default.unwrap_or_default())
-        });
-        lines.collect()
-    }
+/// A line for each argument: its description or what it takes, and its default.
+pub fn argument_help(task: &ReleaseTask) -> Vec<String> {
+    let (types, _) = argument_types(&task.args);
+    let lines = types.iter().map(|(name, var_type)| {
+        let about = match var_type.description.as_str() {
+            "" => takes(var_type),
+            description => description.to_owned(),
+        };
+        let default = var_type.written_default.as_ref().and_then(spelling);
+        let default = default.map(|value| format!(" (default: {value})"));
+        format!("{name}: {about}{}", default.unwrap_or_default())
+    });
+    lines.collect()
+}
 
-    /// Every argument with its value in normal form, empty where it has none. `words` are
-    /// `NAME=VALUE`, or values for the other arguments in their order.
-    pub fn bind(&self, words: &[String]) -> Result<Vec<(String, String)>, ArgumentError> {
-        let (types, mistakes) = argument_types(&self.args);
-        if !mistakes.is_empty() {
-            return Err(ArgumentError::NewerTypes);
-        }
-        let (mut named, mut positional) = (BTreeMap::new(), Vec::new());
-        for word in words {
-            match word.split_once('=').filter(|(name, _)| is_name(name)) {
-                None => positional.push(word.as_str()),
-                Some((name, _)) if !self.args.contains_key(name) => {
-                    return Err(ArgumentError::Unknown(cut(name)));
-                }
-                Some((name, value)) if named.insert(name, value).is_some() => {
-                    return Err(ArgumentError::Repeated(name.to_owned()));
-                }
-                Some(_) => {}
+/// Every argument with its value in normal form, empty where it has none. `words` are
+/// `NAME=VALUE`, or values for the other arguments in their order.
+pub fn bind_arguments(
+    task: &ReleaseTask,
+    words: &[String],
+) -> Result<Vec<(String, String)>, ArgumentError> {
+    let (types, mistakes) = argument_types(&task.args);
+    if !mistakes.is_empty() {
+        return Err(ArgumentError::NewerTypes);
+    }
+    let (mut named, mut positional) = (BTreeMap::new(), Vec::new());
+    for word in words {
+        match word.split_once('=').filter(|(name, _)| is_name(name)) {
+            None => positional.push(word.as_str()),
+            Some((name, _)) if !task.args.contains_key(name) => {
+                return Err(ArgumentError::Unknown(cut(name)));
             }
+            Some((name, value)) if named.insert(name, value).is_some() => {
+                return Err(ArgumentError::Repeated(name.to_owned()));
+            }
+            Some(_) => {}
         }
-        let (mut positional, mut values) = (positional.into_iter(), Vec::new());
-        for (name, var_type) in &types {
-            let given = named.remove(name.as_str()).or_else(|| positional.next());
-            values.push((name.clone(), value_of(name, var_type, given)?));
-        }
-        match positional.next() {
-            Some(word) => Err(ArgumentError::Surplus(cut(word))),
-            None => Ok(values),
-        }
+    }
+    let (mut positional, mut values) = (positional.into_iter(), Vec::new());
+    for (name, var_type) in &types {
+        let given = named.remove(name.as_str()).or_else(|| positional.next());
+        values.push((name.clone(), value_of(name, var_type, given)?));
+    }
+    match positional.next() {
+        Some(word) => Err(ArgumentError::Surplus(cut(word))),
+        None => Ok(values),
     }
 }
 

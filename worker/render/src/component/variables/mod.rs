@@ -13,7 +13,7 @@ mod table;
 mod var_type;
 mod wording;
 
-pub use arguments::{ArgumentError, TaskArguments};
+pub use arguments::{ArgumentError, argument_help, bind_arguments, task_usage};
 pub(super) use arguments::{argument_mistakes, has_required_argument};
 pub(super) use declaration::declare;
 pub use editor::{declaration_schema, variable_schema};

@@ -7,7 +7,7 @@ use windlass_model::finding::{Finding, Location};
 use windlass_model::model::{Placement, RecordType, derive};
 
 use super::lax_names;
-use crate::component::{Folder, FolderExt as _};
+use crate::component::Folder;
 use crate::render::inputs::Inputs;
 
 /// Something that a zone says, and the template value that has it.

@@ -7,11 +7,8 @@ use serde::Serialize;
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::HostName;
 use windlass_model::model::stack::{ServiceKind, Stack};
-use windlass_model::model::{
-    Defined, DefinedExt as _, DefinedForwardExt as _, DefinedNodeExt as _, Model,
-    ModelStacksExt as _, Site, Zone, edge_networks, zone_of,
-};
-use windlass_render::component::{Components, Folder, FolderExt as _};
+use windlass_model::model::{Defined, Model, Site, Zone, edge_networks, zone_of};
+use windlass_render::component::{Components, Folder};
 
 use super::floating;
 use super::subject::DrillSubject;

@@ -3,7 +3,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use windlass_engine::members::{MachineStanding, Standing};
 use windlass_model::ids::NodeName;
-use windlass_model::model::{self, DefinedExt as _, Model, example};
+use windlass_model::model::{self, Model, example};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::component;
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
-use windlass_engine::members::{ComponentLookPolicyExt as _, ComponentLookStepsExt as _};
 
 mod forged;
 

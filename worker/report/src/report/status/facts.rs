@@ -75,10 +75,7 @@ impl ClusterFacts {
     pub fn is_current(&self, node: &NodeName) -> Option<bool> {
         self.held.as_ref().map(|held| held.nodes.contains(node))
     }
-}
 
-#[easy_ext::ext(ClusterFactsExt)]
-impl ClusterFacts {
     /// Whether the machine does not answer, as opposed to refusing the login.
     pub fn is_dark(seen: &NodeObservation) -> bool {
         matches!(NodeStand::of(Some(seen), None), NodeStand::Away(_))

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::Result;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_engine::follower::ReleaseOutcome;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::Message;

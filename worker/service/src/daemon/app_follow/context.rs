@@ -15,7 +15,6 @@ use super::servers::FollowedServers;
 use crate::config::{ClusterConfig, Config};
 use crate::daemon::deploy_handler::DeployHandler;
 use crate::deploy::fleet::SshFleet;
-use crate::roll::cluster_survey::SurveyCacheExt as _;
 
 pub(in crate::daemon) struct FollowContext {
     pub(super) config: Config,

@@ -7,7 +7,6 @@ use std::time::Instant;
 use anyhow::Context as _;
 use jiff::Timestamp;
 use tokio::sync::watch;
-use windlass_adapters::forge::ForgeClientExt as _;
 use windlass_adapters::ports::forge::ForgeError;
 use windlass_engine::follower::{
     AppFollower, FollowAnswer, FollowEffect, FollowFault, FollowFaultKind, FollowSettings,

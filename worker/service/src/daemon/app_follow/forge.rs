@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Result;
-use windlass_adapters::forge::{ForgeAddress, ForgeClient, ForgeClientExt as _};
+use windlass_adapters::forge::{ForgeAddress, ForgeClient};
 use windlass_adapters::ports::forge::{ForgeError, ForgeKind, ForgeReader as _, ForgeWriter as _};
 use windlass_engine::follower::{ReleaseOutcome, ReleaseStage};
 use windlass_model::model::git_address::is_near;

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use anyhow::Result;
 use jiff::Timestamp;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_engine::follower::LatestRelease;
 
 use super::context::{FollowContext, absolute, isolated, printed};

@@ -2,14 +2,12 @@
 
 use anyhow::Result;
 use jiff::Timestamp;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_engine::follower::ReleaseOutcome;
 use windlass_engine::releases::{ReleaseEvidence, VersionStatus};
 
 use super::context::FollowContext;
 use crate::daemon::follow::fate::{self, CommitFate};
 use crate::deploy::releases::summarize;
-use crate::roll::cluster_survey::SurveyCacheExt as _;
 use crate::roll::progress::AwaitedCertificate;
 
 const REPORTS: u32 = 200;

@@ -4,7 +4,6 @@ use std::fs;
 
 use anyhow::Result;
 use windlass_adapters::git::remote::access_to;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::git::transport::GitSettings;
 
 use super::context::{FollowContext, absolute, isolated, printed};

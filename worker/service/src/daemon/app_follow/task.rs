@@ -7,7 +7,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_model::snapshot::Snapshot;
 
 use super::context::FollowContext;

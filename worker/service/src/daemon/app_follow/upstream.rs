@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use windlass_adapters::git::remote_history;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::git::transport::{
     DEFAULT_USER, GitAccess, GitTransport, TransportError, TransportFault, UnnamedFile,
 };

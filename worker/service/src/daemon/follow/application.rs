@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_model::model::follow_rule;
 use windlass_report::report::message::Message;
 use windlass_report::report::terminal::Layout;

@@ -1,7 +1,7 @@
 //! Decides what became of a commit: by what the nodes run, and otherwise by the reports.
 
 use windlass_adapters::store::reports::Report;
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_engine::releases::{AppChange, ReleaseState};
 use windlass_report::preview::repeats;
 
@@ -99,7 +99,7 @@ fn is_at_fault(report: &Report) -> bool {
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;
-    use windlass_engine::outcome::{RollFailure, RollFailureExt as _};
+    use windlass_engine::outcome::RollFailure;
     use windlass_engine::releases::LeftOutReason::{Failed, Untried};
     use windlass_model::codes::plan::{CANCELLED, DRIFT, HELD, QUARANTINED};
     use windlass_model::finding::{Finding, Findings};

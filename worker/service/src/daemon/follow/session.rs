@@ -9,7 +9,6 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::net::UnixStream;
 use windlass_adapters::git::GitError;
 use windlass_adapters::git::mirror::BranchMove;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::releases::{BranchHistory as _, ReleaseState};
 use windlass_report::report::message::Message;

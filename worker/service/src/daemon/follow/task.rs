@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::queue::EventKind;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::releases::{BranchHistory as _, stack_of};

@@ -3,9 +3,8 @@
 
 use serde::Deserialize;
 use windlass_adapters::git::GitError;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::reports::Report;
-use windlass_engine::outcome::OutcomeExt as _;
 use windlass_engine::releases::{
     AppChange, BranchHistory, EarlierFiles, LeftOutReason, NodeReleases, ReleaseRecord,
     ReleaseState, RolledFiles, area_of,

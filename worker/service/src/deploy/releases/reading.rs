@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use futures_util::future::join_all;
 use windlass_adapters::git::GitError;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::ports::NodeWriter;
 use windlass_engine::observed::Observed;
 use windlass_engine::releases::{

@@ -9,7 +9,6 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::timeout;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::ports::NodeWriter;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
@@ -20,14 +19,14 @@ use windlass_engine::releases::{
     AppChange, PlannedTurns, ReleaseState, RollCause, RollChoice, TrialVerdict, failure_index,
 };
 use windlass_model::ids::{ClusterName, Digest, NodeName};
-use windlass_model::model::{Model, ModelStacksExt as _};
+use windlass_model::model::Model;
 
 use super::reading::ReleaseReading;
 use super::seen::{RollStamp, SeenReleases};
 use super::summaries::summarize;
 use crate::deploy::fleet::Fleet;
 use crate::pipeline::branch::Pipeline;
-use crate::roll::cluster_survey::{SurveyCache, SurveyCacheExt as _};
+use crate::roll::cluster_survey::SurveyCache;
 use crate::roll::observe;
 
 /// The source of the event with which a roll has the next one follow.

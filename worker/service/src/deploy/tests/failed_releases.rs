@@ -1,7 +1,6 @@
 //! An application's failed release keeps no other change from rolling. A stack's tag is its gate.
 
 use serde_json::json;
-use windlass_adapters::git::source::GitSourceExt as _;
 use windlass_adapters::queue::{Event, EventKind};
 
 use super::fake_nodes::Memory;

@@ -3,7 +3,7 @@
 
 use serde::Deserialize;
 use windlass_adapters::queue::{EventQueue as _, QueueEntry, RollbackRequest};
-use windlass_adapters::store::latest_roll::{LatestRoll, LatestRollExt as _, ROLLBACK};
+use windlass_adapters::store::latest_roll::{LatestRoll, ROLLBACK};
 use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;

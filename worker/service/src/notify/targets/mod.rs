@@ -115,10 +115,7 @@ impl TargetConfig {
         attempt.served = served;
         attempt.finish(kind.send(notification, &attempt)).await
     }
-}
 
-#[easy_ext::ext(TargetConfigExt)]
-impl TargetConfig {
     pub async fn send(
         &self,
         notification: &Notification,

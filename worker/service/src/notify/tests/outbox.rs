@@ -5,14 +5,14 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::store::Store;
-use windlass_adapters::store::notifications::{NotificationBatch, StoreExt as _};
+use windlass_adapters::store::notifications::NotificationBatch;
 
 use super::config::parsed;
 use crate::notify::attempt::{SendOptions, SendRetry};
 use crate::notify::audience::PollVerdict;
 use crate::notify::notification::Notification;
 use crate::notify::sender::OutboxSender;
-use crate::notify::targets::{TargetConfig, TargetConfigExt as _};
+use crate::notify::targets::TargetConfig;
 
 /// A server that accepts connections and never answers.
 fn silent(kind: &str) -> (TcpListener, TargetConfig) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tokio::time::{Duration, Instant, sleep};
-use windlass_engine::outcome::{Outcome, OutcomeExt as _};
+use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{ApplicationRoll, Plan};
 use windlass_engine::releases::TrialVerdict;
 use windlass_model::gate::{Gate, Probe};

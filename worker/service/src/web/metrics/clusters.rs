@@ -6,7 +6,7 @@ use windlass_report::report::alert::{AlertKind, Alerts};
 use super::exposition::Family;
 use super::nodes;
 use crate::overview::ClusterOverview;
-use crate::overview::compat::ConcernKind;
+use crate::overview::alert_class::AlertClass;
 use crate::web::api::Api;
 
 pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
@@ -43,7 +43,7 @@ pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
 
 /// Each kind is there also while nothing of it is open.
 pub(super) fn of_alerts(family: &mut Family<'_>, cluster: &ClusterName, alerts: &Alerts) {
-    for kind in ConcernKind::ALL {
+    for kind in AlertClass::ALL {
         let mut open = alerts
             .open
             .iter()

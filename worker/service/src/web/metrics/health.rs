@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use windlass_report::health::HealthState;
 
 use super::exposition::Family;
-use crate::roll::cluster_survey::SurveyCacheExt as _;
 use crate::web::api::Api;
 
 pub(super) fn write(text: &mut String, api: &Api) {

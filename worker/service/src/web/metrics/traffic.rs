@@ -4,7 +4,6 @@ use windlass_adapters::store::StoreError;
 use windlass_engine::traffic::DURATION_BOUNDS;
 
 use super::exposition::Family;
-use crate::roll::cluster_survey::SurveyCacheExt as _;
 use crate::web::api::Api;
 
 pub(super) async fn write(text: &mut String, api: &Api) -> Result<(), StoreError> {

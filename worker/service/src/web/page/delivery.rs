@@ -2,7 +2,6 @@
 
 use jiff::Zoned;
 use windlass_adapters::store::Store;
-use windlass_adapters::store::notifications::StoreExt as _;
 use windlass_report::report::times::moment;
 
 /// Safe as HTML: a target's name has only letters, digits, `-`, `_` and `/`.

@@ -11,7 +11,7 @@ use axum::response::Response;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use tokio::sync::Semaphore;
-use windlass_adapters::git::source::{GitSource, GitSourceExt as _};
+use windlass_adapters::git::source::GitSource;
 use windlass_adapters::secrets::Directories;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use windlass_model::ids::NodeName;
-use windlass_model::model::ModelStacksExt as _;
 use windlass_report::health::{
     AvailabilitySlot, GridCell, HealthState, SiteStatus, rounded_duration, value_summaries,
 };

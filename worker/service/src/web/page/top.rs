@@ -9,7 +9,7 @@ use windlass_report::report::message::{Level, Message, Step, Text};
 use super::html::{escaped, sentence_for};
 use super::layout::Template;
 use super::view::PageView;
-use crate::overview::compat::ConcernKind;
+use crate::overview::alert_class::AlertClass;
 use crate::overview::headline::StateMark;
 use crate::web::reader::HttpReader;
 
@@ -138,7 +138,7 @@ pub(super) fn shape<'a>(alerts: impl Iterator<Item = &'a Alert>) -> String {
 }
 
 fn name(alert: &Alert) -> String {
-    let kind = ConcernKind::of(alert.key.kind);
+    let kind = AlertClass::of(alert.key.kind);
     format!("{kind:?} {}", alert.key.subject)
 }
 

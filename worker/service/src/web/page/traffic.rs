@@ -7,7 +7,6 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use jiff::SignedDuration;
 use serde_json::{Value, json};
-use windlass_model::model::DefinedExt as _;
 use windlass_model::model::names::Label;
 use windlass_report::report::traffic::{RouteSummary, SiteSummary};
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use axum::response::Response;
 use serde_json::{Value, json};
-use windlass_adapters::queue::QueueBackendExt as _;
 use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_model::model::freeze::{Freeze, Window};
 use windlass_report::preview::CommitState;

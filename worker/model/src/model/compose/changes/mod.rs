@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::collect::CollectMap as _;
 use crate::finding::{Finding, Findings, Location};
+use crate::model::Model;
 use crate::model::compose::stack::Stack;
-use crate::model::{Model, ModelStacksExt as _};
 use crate::snapshot::Snapshot;
 use crate::yaml::{Written, as_tree};
 use deployed::{Deployed, services};

@@ -2,7 +2,7 @@
 
 use super::{CLUSTER, GIT, SHOP, VPS1, VPS2, ZONE, finds};
 use crate::model::example::{edited, put};
-use crate::model::{DefinedNodeExt as _, jumped_addresses, load, peer_address, published_address};
+use crate::model::{jumped_addresses, load, peer_address, published_address};
 use crate::snapshot::Snapshot;
 
 /// The example, in which a node has a further line in its file.

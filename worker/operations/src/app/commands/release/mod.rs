@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::model::compose_syntax::ImageName;
-use windlass_model::model::{self, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Step, Text};
 

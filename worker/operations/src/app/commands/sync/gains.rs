@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use windlass_model::model::Model;
 use windlass_model::model::stack::{Interpolated, Mount, Service, Stack, Storage};
-use windlass_model::model::{Model, ModelStacksExt as _};
 use windlass_report::report::escape::clean;
 
 use crate::app::compose::secrets::shown;

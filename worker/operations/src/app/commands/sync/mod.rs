@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use crate::app::compose::merge;
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use windlass_model::model::{self, Model, ModelStacksExt as _};
+use windlass_model::model::{self, Model};
 use windlass_report::report::message::{Level, Message, Text};
 
 use super::debug_mode;

@@ -2,7 +2,7 @@
 //! without the component.
 
 use serde_json::{Value, json};
-use windlass_engine::members::{StoredNote, StoredNoteExt as _};
+use windlass_engine::members::StoredNote;
 use windlass_engine::observed::NodeState;
 use windlass_model::release::{Members, ReleaseComponent};
 

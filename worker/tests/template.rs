@@ -20,7 +20,7 @@ mod differences;
 mod refusals;
 
 fn template() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../repo-template")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../repo-template")
 }
 
 fn read(folder: &Path, root: &Path, into: &mut BTreeMap<String, String>) -> io::Result<()> {

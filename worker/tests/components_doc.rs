@@ -11,7 +11,7 @@ use windlass_render::render::{Inputs, RenderCache, component_test_runner, render
 
 #[expect(clippy::unwrap_used, reason = "a test fails by it")]
 fn page(name: &str) -> String {
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     fs::read_to_string(docs.join(name)).unwrap()
 }
 

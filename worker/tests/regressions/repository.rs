@@ -58,7 +58,7 @@ pub(super) struct Repository {
 
 impl Repository {
     pub(super) fn new(definitions: &Edits) -> Self {
-        let starter = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../repo-template");
+        let starter = Path::new(env!("CARGO_MANIFEST_DIR")).join("../repo-template");
         let mut files = Files::new();
         for name in COMPONENTS {
             for entry in fs::read_dir(starter.join("components").join(name)).unwrap() {

@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 
 use windlass_engine::regression::{
-    Behaviour, BehaviourChecksExt as _, MachineFacts, PageAnswer, PageClient, ProbeAnswer,
-    ProbeQuery, ProbeRequest, TimedQuery,
+    Behaviour, MachineFacts, PageAnswer, PageClient, ProbeAnswer, ProbeQuery, ProbeRequest,
+    TimedQuery,
 };
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::release::Bundle;
