@@ -84,6 +84,7 @@ suites:
       - "windlass-tests::e2e systems::reload::"
       - "windlass::integration daemon::routes::"
       - "windlass::integration definitions::together::all_components_"
+      - "windlass::integration digests::"
       - "windlass::integration manual::"
       - "windlass::integration schemas::"
       - "windlass::integration starter_checks::"
@@ -103,6 +104,7 @@ suites:
       - tests/tests/components.rs
       - tests/tests/main.rs
       - worker/tests/components_doc.rs
+      - worker/tests/digests.rs
       - worker/tests/regressions
       - worker/tests/snapshots/
       - worker/tests/template

@@ -7,6 +7,7 @@ mod offers;
 mod part;
 mod remarks;
 mod review;
+mod spelling;
 mod steps;
 mod takeover;
 mod task;

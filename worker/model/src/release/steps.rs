@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Check, Command, Members, Part, ReleaseComponent, ReleaseMeta, ReleaseTask, STATE_SECONDS,
+    Check, CheckOn, Command, Members, Part, ReleaseComponent, ReleaseMeta, ReleaseTask,
+    STATE_SECONDS, spelling,
 };
-use crate::gate::{Gate, Probe, USUAL_DAYS};
+use crate::gate::{Gate, GateScope, Probe, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
 use crate::stored::{ComponentKind, ProbeView};
 
@@ -51,7 +52,7 @@ impl ReleaseStep {
         let mut steps: Vec<Self> = component.checks.iter().map(Self::of_check).collect();
         for apply in &component.apply {
             let mut step = Self::of_command(Part::Apply, &apply.command);
-            step.settings.push(("when", format!("{:?}", apply.when)));
+            step.settings.push(("when", spelling::list(&apply.when)));
             step.settings.push(("alone", apply.alone.to_string()));
             step.settings
                 .extend(apply.once.then(|| ("once", true.to_string())));
@@ -137,20 +138,29 @@ impl ReleaseStep {
     fn of_check(check: &Check) -> Self {
         let mut step = Self::of_command(Part::Check, &check.command);
         step.scripts.clone_from(&check.scripts);
+        let on = match check.on {
+            CheckOn::Both => "both",
+            CheckOn::Worker => "worker",
+            CheckOn::Node => "node",
+        };
         step.settings.extend([
-            ("fail_on", format!("{:?}", check.fail_on)),
-            ("finding", format!("{:?}", check.finding)),
-            ("on", format!("{:?}", check.on).to_lowercase()),
+            ("fail_on", spelling::optional(check.fail_on.as_deref())),
+            ("finding", spelling::optional(check.finding.as_deref())),
+            ("on", on.to_owned()),
         ]);
         step
     }
 
     fn of_gate(gate: &Gate) -> Self {
         let needs: Vec<&str> = gate.needs.iter().map(|node| node.as_str()).collect();
+        let scope = match gate.scope {
+            GateScope::Node => "node",
+            GateScope::Cluster => "cluster",
+        };
         let mut settings = vec![
             ("hold", seconds(gate.hold)),
             ("deadline", gate.deadline.map_or_else(String::new, seconds)),
-            ("scope", format!("{:?}", gate.scope).to_lowercase()),
+            ("scope", scope.to_owned()),
             ("needs", needs.join(" ")),
             ("before", gate.before.to_string()),
         ];
@@ -190,7 +200,8 @@ impl ReleaseStep {
 
     /// The same for steps that do the same.
     pub fn digest(&self) -> Digest {
-        let part = format!("{:?} {} {}", self.part, self.component, self.runs);
+        let part = spelling::part(self.part);
+        let part = format!("{part} {} {}", self.component, self.runs);
         let mut parts = vec![part.as_str(), &self.text];
         for (name, value) in &self.settings {
             parts.extend([*name, value]);

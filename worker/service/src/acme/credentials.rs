@@ -28,9 +28,13 @@ impl AcmeCredentials {
             let own = secret.as_ref().map(|own| own.reveal().as_bytes().to_vec());
             own.unwrap_or_default()
         };
+        let challenge: &[u8] = match challenge {
+            Challenge::Http => b"Http",
+            Challenge::Dns => b"Dns",
+        };
         let key_id = authority.eab.as_ref().map(|eab| eab.key_id.clone());
         let parts = [
-            format!("{challenge:?}").into_bytes(),
+            challenge.to_vec(),
             self.root.clone().unwrap_or_default().into_bytes(),
             further().unwrap_or_default(),
             key_id.unwrap_or_default().into_bytes(),

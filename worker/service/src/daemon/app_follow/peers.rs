@@ -15,7 +15,7 @@ use crate::daemon::queues;
 
 /// Names the whole rule, so that a worker with an outdated branch polls for nobody else.
 pub(super) fn source_key(rule: &FollowRule) -> String {
-    Digest::of(format!("{rule:?}").as_bytes()).to_string()
+    Digest::of(&serde_json::to_vec(rule).unwrap_or_default()).to_string()
 }
 
 pub(super) struct FollowPeers {
