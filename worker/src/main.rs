@@ -5,5 +5,5 @@ use std::process::ExitCode;
 mod embedded_files;
 
 fn main() -> ExitCode {
-    windlass_cli::main_with(&embedded_files::FILES)
+    windlass_cli::main(&embedded_files::files())
 }

@@ -70,6 +70,7 @@ fn mirrored(dir: &Path) -> GitSource {
         branch: "main".to_owned(),
         access: GitCredentials::Open,
         authorities: None,
+        extra_authorities: None,
         signers: None,
     };
     GitSource::new(Mirror::new(dir.join("mirror.git"), remote, String::new()))

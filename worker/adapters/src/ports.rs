@@ -86,9 +86,7 @@ pub struct CheckOutput {
 pub trait NodeReader: Send + Sync {
     fn status(&self, node: &NodeName) -> impl Future<Output = Result<NodeState, NodeError>> + Send;
     /// The same, but it may leave out the drift, for which every file is read.
-    fn glance(&self, node: &NodeName) -> impl Future<Output = Result<NodeState, NodeError>> + Send {
-        self.status(node)
-    }
+    fn glance(&self, node: &NodeName) -> impl Future<Output = Result<NodeState, NodeError>> + Send;
     /// The stored contents (serials not bound) of these files of the current release, without the
     /// secret ones.
     fn read_files(
@@ -112,38 +110,25 @@ pub trait NodeReader: Send + Sync {
 
 pub trait NodeWriter: NodeReader {
     /// Whose address this is, if that node is reached through another.
-    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
-        None
-    }
+    fn jumped(&self, address: IpAddr) -> Option<&JumpedAddress>;
     /// Connects ahead of the first call, which reports any error.
-    #[doc(hidden)]
-    fn log_in(&self, _: &NodeName) -> impl Future<Output = ()> + Send {
-        std::future::ready(())
-    }
+    fn log_in(&self, node: &NodeName) -> impl Future<Output = ()> + Send;
     /// Drops the connection to the node, so that the next call logs in again.
-    #[doc(hidden)]
-    fn disconnect(&self, _: &NodeName) -> impl Future<Output = ()> + Send {
-        std::future::ready(())
-    }
+    fn disconnect(&self, node: &NodeName) -> impl Future<Output = ()> + Send;
     /// Runs a shell text as root with the file as its input, and returns its output. It has no time limit.
-    #[doc(hidden)]
     fn feed(
         &self,
-        _: &NodeName,
-        _script: &str,
-        _arguments: &[&str],
-        _: Option<File>,
-    ) -> impl Future<Output = io::Result<String>> + Send {
-        std::future::ready(Err(io::ErrorKind::Unsupported.into()))
-    }
+        node: &NodeName,
+        script: &str,
+        arguments: &[&str],
+        input: Option<File>,
+    ) -> impl Future<Output = io::Result<String>> + Send;
     /// A TCP connection that the node itself makes, for gates that the worker cannot reach.
     fn connect(
         &self,
         node: &NodeName,
-        _: SocketAddr,
-    ) -> impl Future<Output = Result<DuplexStream, String>> + Send {
-        std::future::ready(Err(format!("{node} relays no connections")))
-    }
+        address: SocketAddr,
+    ) -> impl Future<Output = Result<DuplexStream, String>> + Send;
     /// The stored contents of these files of the current release, only the secret ones. Not for
     /// readers: a preview gets nothing that can see a secret.
     fn read_secrets(
@@ -162,27 +147,21 @@ pub trait NodeWriter: NodeReader {
     fn member_state(
         &self,
         node: &NodeName,
-        _: &ReleaseComponent,
-    ) -> impl Future<Output = Result<StateReply, NodeError>> + Send {
-        std::future::ready(Err(no_members(node)))
-    }
+        component: &ReleaseComponent,
+    ) -> impl Future<Output = Result<StateReply, NodeError>> + Send;
     /// Replaces the component's note, unless that is no longer the one with this digest.
     fn write_note(
         &self,
         node: &NodeName,
-        _: &ComponentName,
-        _: (Option<Digest>, &[u8]),
-    ) -> impl Future<Output = Result<(), NodeError>> + Send {
-        std::future::ready(Err(no_members(node)))
-    }
+        component: &ComponentName,
+        note: (Option<Digest>, &[u8]),
+    ) -> impl Future<Output = Result<(), NodeError>> + Send;
     /// Runs a job with this input. Returns what an invitation printed.
     fn carry_out(
         &self,
         job: &Job,
-        _: &[u8],
-    ) -> impl Future<Output = Result<Vec<u8>, NodeError>> + Send {
-        std::future::ready(Err(no_members(&job.node)))
-    }
+        input: &[u8],
+    ) -> impl Future<Output = Result<Vec<u8>, NodeError>> + Send;
     /// Makes the node refuse every smaller fence; returns the one that it held before.
     fn claim(
         &self,
@@ -256,29 +235,18 @@ pub trait NodeWriter: NodeReader {
     ) -> impl Future<Output = Result<(Option<i32>, String), NodeError>> + Send;
 }
 
-fn no_members(node: &NodeName) -> NodeError {
-    NodeError::Unreachable {
-        node: node.clone(),
-        why: "this connection does not support membership steps".to_owned(),
-    }
-}
-
 pub trait Prober: Send + Sync {
     /// Probes once. A gate with `Probe::Command` is run on `node` by the caller instead.
     fn probe(&self, gate: &Gate) -> impl Future<Output = ProbeResult> + Send;
     /// Names the place from which it sees the cluster. Without one, turns are not compared.
-    #[doc(hidden)]
-    fn vantage(&self) -> Option<String> {
-        None
-    }
-    #[doc(hidden)]
-    fn observe(&self, _: &ProbeQuery, _: Duration) -> impl Future<Output = ProbeAnswer> + Send {
-        std::future::ready(ProbeAnswer::NoRoute)
-    }
+    fn vantage(&self) -> Option<String>;
+    fn observe(
+        &self,
+        query: &ProbeQuery,
+        timeout: Duration,
+    ) -> impl Future<Output = ProbeAnswer> + Send;
     /// The serial with which this server answers for the zone; `None` if it does not answer.
-    fn serial(&self, _: SocketAddr, _: &str) -> impl Future<Output = Option<u32>> + Send {
-        std::future::ready(None)
-    }
+    fn serial(&self, server: SocketAddr, zone: &str) -> impl Future<Output = Option<u32>> + Send;
 }
 
 /// Reaches a site the way a roll does, also behind a jump node.

@@ -133,7 +133,7 @@ pub(super) fn run(
                 own_checkout::remember_cluster(session, Path::new("."))?;
             }
             if args.wait {
-                return wait::run(global, session.output, None);
+                return wait::run(global, session.output, session.built_in(), None);
             }
         }
     }

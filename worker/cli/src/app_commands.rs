@@ -252,7 +252,7 @@ impl EditArgs {
             push: self.push,
         })?;
         if self.wait {
-            return wait::run(global, session.output, None);
+            return wait::run(global, session.output, session.built_in(), None);
         }
         Ok(Exit::Done.into())
     }

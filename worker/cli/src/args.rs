@@ -1,4 +1,4 @@
-//! Arguments and texts that the command line shares with its released types.
+//! Arguments and texts that several modules of the command line share.
 
 use clap::{Args, Subcommand, ValueEnum};
 
@@ -17,7 +17,7 @@ Exit codes:
   3  stuck: needs manual repair";
 
 #[derive(Debug, Clone, Subcommand)]
-pub enum EventCommand {
+pub(crate) enum EventCommand {
     /// Lists failed, waiting and running events.
     List {
         /// List up to this many of the newest events, including finished ones.
@@ -49,7 +49,7 @@ pub enum EventCommand {
 }
 
 #[derive(Debug, Clone, Subcommand)]
-pub enum DeadCommand {
+pub(crate) enum DeadCommand {
     /// Lists the dead letters, with the reason for each.
     List {
         #[command(flatten)]
@@ -95,17 +95,17 @@ impl EventCommand {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum WakeKind {
+pub(crate) enum WakeKind {
     Moved,
     Sweep,
 }
 
 #[derive(Debug, Clone, Args)]
-pub struct RollArgs {
+pub(crate) struct RollArgs {
     /// A revision.
     #[arg(default_value = "HEAD")]
-    pub rev: String,
+    pub(crate) rev: String,
     /// Retry a release that was rolled back before.
     #[arg(long)]
-    pub retry: bool,
+    pub(crate) retry: bool,
 }

@@ -139,7 +139,7 @@ impl Candidate {
                 history::last_unchanged(session, &self.rendered.model.cluster.name).await;
             let both = BTreeSet::from([commit, unchanged.as_deref().unwrap_or(commit)]);
             let newest = checkout::newest(session.repo(), &both).unwrap_or(commit);
-            let snapshot = checkout::snapshot_rev(session.repo(), newest).ok();
+            let snapshot = session.snapshot(Some(newest)).ok();
             self.before = snapshot.map(|snapshot| model::load(&snapshot));
             self.warnings.extend(stack_warnings::changed_since(
                 session,
@@ -209,7 +209,7 @@ impl Candidate {
         let context = PlanningContext::new(&self.rendered.model, components)
             .with_base(self.base.as_deref(), components)
             .with_release_fences(self.release_fences.clone());
-        let mut plan = plan::make_with(
+        let mut plan = plan::make(
             observed,
             &self.prepared,
             &self.rendered,

@@ -45,7 +45,8 @@ pub(super) struct ChainedRolls<'a> {
 
 impl WorkerRolls for ChainedRolls<'_> {
     fn follow(&self) -> Result<ExitCode> {
-        wait::run(self.global, self.session.output, None)
+        let session = self.session;
+        wait::run(self.global, session.output, session.built_in(), None)
     }
 
     fn retry(&self) -> Result<ExitCode> {

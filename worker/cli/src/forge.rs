@@ -12,7 +12,7 @@ use super::output::Output;
 use super::worker::read;
 
 #[derive(Debug, Subcommand)]
-pub enum ForgeCommand {
+pub(crate) enum ForgeCommand {
     /// Checks the token for missing and excess permissions. Changes nothing, and has the forge
     /// send a test delivery to the webhook.
     Check {

@@ -7,10 +7,10 @@ mod app_follow;
 mod app_options;
 mod app_tasks;
 mod app_variables;
-pub mod args;
+mod args;
 mod backup;
 mod candidate;
-pub mod cert;
+mod cert;
 mod chained;
 mod check;
 mod clean;
@@ -77,8 +77,6 @@ mod worker;
 mod worker_checkout;
 
 pub use program::command_line;
-#[cfg(any(test, feature = "checkout-files"))]
-pub use windlass_operations::checkout_files;
 pub use windlass_operations::{BuiltInFiles, Exit};
 
 use std::path::PathBuf;
@@ -100,7 +98,7 @@ use session::Session;
 use worker_checkout::WorkerCheckout;
 
 /// Runs the program as the command line says.
-pub fn main_with(files: &BuiltInFiles) -> ExitCode {
+pub fn main(files: &BuiltInFiles) -> ExitCode {
     // One TLS provider for the whole program. An error only means that it is installed already.
     drop(windlass_adapters::tls_client::crypto_provider().install_default());
     let words = manual::with_topic(std::env::args_os().collect());
@@ -130,7 +128,7 @@ pub fn main_with(files: &BuiltInFiles) -> ExitCode {
     let output = Output::new(&cli.global);
     let result = match &cli.command {
         ProgramCommand::Status(args) if args.wait => {
-            wait::for_status(&cli.global, &output, args, remembered.is_some())
+            wait::for_status(&cli.global, &output, files, args, remembered.is_some())
         }
         _ => run(cli, &output, files),
     };
@@ -168,13 +166,13 @@ fn run(mut cli: CommandLine, output: &Output, files: &BuiltInFiles) -> anyhow::R
     }
     let mirror = WorkerCheckout::find(&cli.global, cli.command.mirror_purpose(), output)?;
     let session = &match &mirror {
-        Some(mirror) => Session::of_worker(mirror, output),
-        None => Session::new(&cli.global, output),
+        Some(mirror) => Session::of_worker(mirror, output, files),
+        None => Session::new(&cli.global, output, files),
     };
     pull::before(session, &mut cli.command)?;
     match remote_worker::forward(session, &cli.command)? {
         Some(exit) => Ok(exit),
-        None => run_here(cli.command, &cli.global, session, files),
+        None => run_here(cli.command, &cli.global, session),
     }
 }
 
@@ -182,9 +180,8 @@ fn run_here(
     command: ProgramCommand,
     global: &Global,
     session: &Session<'_>,
-    files: &BuiltInFiles,
 ) -> anyhow::Result<ExitCode> {
-    let output = session.output;
+    let (output, files) = (session.output, session.built_in());
     let exit = match command {
         ProgramCommand::Init(args) => operations::init::run(session, files, &(*args).into()),
         ProgramCommand::App(command) => return app::run(global, session, files, command),
@@ -205,7 +202,7 @@ fn run_here(
             doctor_dns::run(session, &dns_check)
         }
         ProgramCommand::Schema { out, name } => {
-            let schemas = schema::with_variables(output, &global.repo, &files.starter)?;
+            let schemas = schema::with_variables(output, &global.repo, files)?;
             schema::run(output, &schemas, out.as_deref(), name.as_deref())
         }
         ProgramCommand::Explain { code } => explain::run(output, code.as_deref()),
@@ -214,17 +211,17 @@ fn run_here(
         ProgramCommand::Completions { shell } => Ok(manual::completions(output, shell)),
         ProgramCommand::Worker { config, command } => match command {
             Some(command) => return remote_worker::run(session, files, command),
-            None => worker::worker(&config.config),
+            None => worker::worker(&config.config, files),
         },
         ProgramCommand::Health { config } => worker::health(output, &config.config),
         ProgramCommand::RenderTrial => {
-            render_guard::render(std::io::stdin().lock(), &global.access.directories())?;
+            render_guard::render(std::io::stdin().lock())?;
             Ok(Exit::Done)
         }
         ProgramCommand::ReleaseFollowed { order } => followed::run(session, &order),
         ProgramCommand::Forge(command) => forge::run(output, &command),
         ProgramCommand::Notify(command) => notify::run(session, command),
-        ProgramCommand::Cert(command) => cert::run(output, &command),
+        ProgramCommand::Cert(command) => cert::run(output, files, &command),
         ProgramCommand::RenderRequest => {
             sandbox_child::run(std::io::stdin().lock(), std::io::stdout().lock())?;
             Ok(Exit::Done)

@@ -169,7 +169,7 @@ fn mentions(files: &BuiltInFiles, query: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checkout_files::FILES;
+    use windlass_operations::checkout_files::FILES;
 
     #[test]
     fn only_what_is_no_command_is_a_topic() {

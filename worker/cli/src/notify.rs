@@ -27,7 +27,7 @@ use super::Exit;
 use super::options::ConfigArg;
 use super::output::Output;
 use super::session::Session;
-use super::worker::read;
+use super::worker::{built_in, read};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum NotifyAction {
@@ -59,12 +59,6 @@ pub(super) enum NotifyAction {
         /// A target's name, or `heartbeat`.
         name: String,
     },
-    #[command(flatten)]
-    OnWorker(NotifyCommand),
-}
-
-#[derive(Debug, Subcommand)]
-pub enum NotifyCommand {
     /// Sends a test notification to every target, calls the heartbeat, and shows what each answered.
     Test {
         /// Only this one: a target's name, or `heartbeat`.
@@ -97,7 +91,7 @@ pub(super) fn run(session: &Session<'_>, action: NotifyAction) -> anyhow::Result
         }
         NotifyAction::List => notify::list(session)?,
         NotifyAction::Remove { name } => notify::remove(session, &name)?,
-        NotifyAction::OnWorker(NotifyCommand::Test { target, config }) => {
+        NotifyAction::Test { target, config } => {
             TestedTargets::find(session, &config.config)?.test(target.as_deref())?
         }
     };
@@ -155,7 +149,7 @@ impl TestedTargets {
     fn find(session: &Session<'_>, config: &Path) -> anyhow::Result<Self> {
         let has_worker = config != Path::new(SERVICE_CONFIG) || config.exists();
         if has_worker || !session.repo().join(committed::FILE).exists() {
-            return Self::of_worker(&read(config)?);
+            return Self::of_worker(session, &read(config)?);
         }
         let mut all = Self::default();
         let opened = CommittedTargets::open(&*session.snapshot(None)?, session.age_identities());
@@ -163,7 +157,7 @@ impl TestedTargets {
         Ok(all)
     }
 
-    fn of_worker(config: &Config) -> anyhow::Result<Self> {
+    fn of_worker(session: &Session<'_>, config: &Config) -> anyhow::Result<Self> {
         let mut all = Self {
             public_url: config
                 .public_url
@@ -178,8 +172,9 @@ impl TestedTargets {
         }
         // A worker that has never run has no database, and no commit.
         if let Ok(store) = open_store(config) {
+            let built_in = built_in(session.built_in(), config);
             for cluster in &config.clusters {
-                let rolled = RolledTargets::new(config, cluster, store.clone());
+                let rolled = RolledTargets::new(config, cluster, store.clone(), &built_in);
                 let opened = runtime()?.block_on(rolled.read());
                 all.add(
                     format!("{}/", cluster.name),

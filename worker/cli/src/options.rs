@@ -8,7 +8,7 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_operations::setup::host_key::HostKeyTrust;
 
 #[derive(Debug, Clone, Args)]
-pub struct Global {
+pub(crate) struct Global {
     /// The checkout of the cluster repository.
     #[arg(
         short = 'C',
@@ -17,33 +17,33 @@ pub struct Global {
         default_value = ".",
         global = true
     )]
-    pub repo: PathBuf,
+    pub(crate) repo: PathBuf,
     /// The output format; JSON has schemas (`windlass schema`), and the last three list findings only.
     #[arg(long, value_enum, default_value_t = Format::Text, global = true)]
-    pub format: Format,
+    pub(crate) format: Format,
     /// Colour: by default only on a terminal.
     #[arg(long, value_enum, default_value_t = Colour::Auto, global = true)]
-    pub color: Colour,
+    pub(crate) color: Colour,
     /// Print only results, without progress.
     #[arg(short, long, global = true)]
-    pub quiet: bool,
+    pub(crate) quiet: bool,
     #[command(flatten)]
-    pub access: KeyOptions,
+    pub(crate) access: KeyOptions,
 }
 
 /// What the worker is given besides the repository; never in Git.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Keys and secrets")]
-pub struct KeyOptions {
+pub(crate) struct KeyOptions {
     /// SSH private key for the nodes (default: the SSH agent and ~/.ssh as usual).
     #[arg(long, value_name = "FILE", env = "WINDLASS_IDENTITY", global = true)]
-    pub identity: Option<PathBuf>,
+    pub(crate) identity: Option<PathBuf>,
     /// Directory with `<name>.pem` (chain and key) for every certificate of the repository.
     #[arg(long, value_name = "DIR", env = "WINDLASS_CERTIFICATES", global = true)]
-    pub certificates: Option<PathBuf>,
+    pub(crate) certificates: Option<PathBuf>,
     /// Directory with one file for every secret that templates name.
     #[arg(long, value_name = "DIR", env = "WINDLASS_SECRETS", global = true)]
-    pub secrets: Option<PathBuf>,
+    pub(crate) secrets: Option<PathBuf>,
     /// An age identity file that decrypts the repository's secrets; may be repeated.
     #[arg(
         long = "age-identity",
@@ -51,13 +51,13 @@ pub struct KeyOptions {
         env = "WINDLASS_AGE_IDENTITY",
         global = true
     )]
-    pub age_identities: Vec<PathBuf>,
+    pub(crate) age_identities: Vec<PathBuf>,
     /// PEM file of further trust roots for HTTPS and TLS gates.
     #[arg(long, value_name = "FILE", env = "WINDLASS_CA_FILE", global = true)]
-    pub ca_file: Option<PathBuf>,
+    pub(crate) ca_file: Option<PathBuf>,
     /// Where rolls are journalled (default: $XDG_STATE_HOME/windlass).
     #[arg(long, value_name = "DIR", env = "WINDLASS_STATE", global = true)]
-    pub state: Option<PathBuf>,
+    pub(crate) state: Option<PathBuf>,
 }
 
 impl KeyOptions {
@@ -72,7 +72,7 @@ impl KeyOptions {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Format {
+pub(crate) enum Format {
     Text,
     Json,
     /// Findings for code scanning (SARIF 2.1.0); `check` and `diff` only.
@@ -84,14 +84,14 @@ pub enum Format {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Colour {
+pub(crate) enum Colour {
     Auto,
     Always,
     Never,
 }
 
 #[derive(Debug, Clone, Args)]
-pub struct ConfigArg {
+pub(crate) struct ConfigArg {
     /// The worker's configuration.
     #[arg(
         long,
@@ -99,7 +99,7 @@ pub struct ConfigArg {
         default_value = windlass_service::config::SERVICE_CONFIG,
         env = "WINDLASS_CONFIG"
     )]
-    pub config: PathBuf,
+    pub(crate) config: PathBuf,
 }
 
 #[derive(Debug, Args)]

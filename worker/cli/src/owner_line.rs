@@ -1,12 +1,13 @@
 //! Leads what a program refuses to the line that the owner wrote, as the comment under a request
 //! does. For that the commit is rendered again without single values.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+use windlass_adapters::git::built_in::BuiltInComponents as _;
 use windlass_adapters::git::checkout;
 use windlass_adapters::secrets::Directories;
 use windlass_model::codes::checks::CHECK_REFUSED;
@@ -14,6 +15,8 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::is_full_commit;
 use windlass_model::release::Bundle;
 use windlass_model::snapshot::{Snapshot, SnapshotEntry};
+use windlass_operations::BuiltInFiles;
+use windlass_operations::checkout::Checkout;
 use windlass_render::check::lead_to_owner;
 use windlass_service::pipeline::prepare::{self, PipelineCache, PreparedCommit};
 
@@ -24,8 +27,7 @@ const LONGEST: Duration = Duration::from_secs(1);
 /// that it is compared with; `None`: the one before it.
 pub(super) async fn led_to_owner(
     prepared: &PreparedCommit,
-    directories: Directories,
-    repo: &Path,
+    session: &Checkout,
     base: Option<&str>,
 ) -> Findings {
     let findings = prepared.findings.clone();
@@ -42,8 +44,9 @@ pub(super) async fn led_to_owner(
         findings: findings.clone(),
         snapshot: Arc::clone(&prepared.snapshot),
         bundle: Arc::clone(&rendered.bundle),
-        directories,
-        repo: repo.to_path_buf(),
+        directories: session.directories(),
+        repo: session.repo().to_path_buf(),
+        built_in: session.built_in().clone(),
         bases,
     };
     let (sender, found) = oneshot::channel();
@@ -83,6 +86,7 @@ struct Refusal {
     bundle: Arc<Bundle>,
     directories: Directories,
     repo: PathBuf,
+    built_in: BuiltInFiles,
     bases: Vec<String>,
 }
 
@@ -102,6 +106,7 @@ impl Refusal {
             let Ok(base) = checkout::snapshot_rev(&self.repo, rev) else {
                 break;
             };
+            let base = self.built_in.expanded(base);
             let led = compared(&base);
             // Where a template changed too, a value in the refused line need not be the cause.
             if led != self.findings || components(&base).ne(components(&self.snapshot)) {

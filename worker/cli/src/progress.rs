@@ -82,6 +82,9 @@ impl Observer for LiveProgress {
         };
         self.wait_for((Some(node), words));
     }
+
+    /// No newer commit interrupts a roll by hand.
+    fn stalls(&self, _: bool) {}
 }
 
 /// A roll that ends in an error leaves no live line behind.

@@ -94,7 +94,7 @@ pub(super) fn cluster(
         let Global { repo, access, .. } = &mut global;
         owner_keys::add_defaults(repo, &mut access.identity, &mut access.age_identities);
     }
-    let session = Session::new(&global, session.output);
+    let session = Session::new(&global, session.output, files);
     run(&global, &session, files, &options)
 }
 

@@ -5,25 +5,26 @@ use std::path::Path;
 use anyhow::Context as _;
 use include_dir::Dir;
 use serde_json::Value;
+use windlass_adapters::git::built_in::BuiltInComponents as _;
 use windlass_adapters::git::checkout::snapshot_worktree;
 use windlass_model::snapshot::Snapshot;
 use windlass_operations::console::Console as _;
 use windlass_render::component;
 
-use super::Exit;
 use super::output::Output;
+use super::{BuiltInFiles, Exit};
 
 /// All schemas, with the variables of the checkout's components; outside a checkout, the starter's.
 pub(super) fn with_variables(
     output: &Output,
     checkout: &Path,
-    starter: &Dir<'_>,
+    files: &BuiltInFiles,
 ) -> anyhow::Result<Vec<(&'static str, Value)>> {
     let is_checkout = checkout.join("cluster.yaml").is_file();
     let snapshot = if is_checkout {
-        snapshot_worktree(checkout)?
+        files.expanded(snapshot_worktree(checkout)?)
     } else {
-        Snapshot::of_texts("starter", texts(starter))
+        Snapshot::of_texts("starter", texts(&files.starter))
     };
     let (components, findings) = component::load(&snapshot);
     if findings.has_errors() {

@@ -18,11 +18,11 @@ use windlass_report::report::message::Message;
 use windlass_service::overview::pushed_keys;
 use windlass_service::pipeline::prepare::{self, PreparedCommit};
 
-use super::Exit;
 use super::options::Global;
 use super::output::Output;
 use super::owner_line::led_to_owner;
 use super::worker_checkout::WorkerCheckout;
+use super::{BuiltInFiles, Exit};
 
 pub(super) struct Session<'a> {
     checkout: Checkout,
@@ -41,19 +41,24 @@ impl Deref for Session<'_> {
 }
 
 impl<'a> Session<'a> {
-    pub(super) fn new(global: &'a Global, output: &'a Output) -> Self {
-        Self::with_paths(global, output, paths(global))
+    pub(super) fn new(global: &'a Global, output: &'a Output, files: &BuiltInFiles) -> Self {
+        Self::with_paths(global, output, paths(global), files.clone())
     }
 
-    pub(super) fn of_worker(worker: &'a WorkerCheckout, output: &'a Output) -> Self {
+    pub(super) fn of_worker(
+        worker: &'a WorkerCheckout,
+        output: &'a Output,
+        files: &BuiltInFiles,
+    ) -> Self {
         let paths = CheckoutPaths {
             directories: worker.directories.clone(),
             worker_state: Some(worker.state.clone()),
             ..paths(&worker.global)
         };
+        let files = files.for_worker(&worker.state);
         Self {
             worker: Some(worker),
-            ..Self::with_paths(&worker.global, output, paths)
+            ..Self::with_paths(&worker.global, output, paths, files)
         }
     }
 
@@ -69,12 +74,17 @@ impl<'a> Session<'a> {
     pub(super) fn with_ordered(&self, folder: &Path) -> Self {
         let mut paths = paths(self.global);
         paths.directories.ordered = Some(folder.to_owned());
-        Self::with_paths(self.global, self.output, paths)
+        Self::with_paths(self.global, self.output, paths, self.built_in().clone())
     }
 
-    fn with_paths(global: &'a Global, output: &'a Output, paths: CheckoutPaths) -> Self {
+    fn with_paths(
+        global: &'a Global,
+        output: &'a Output,
+        paths: CheckoutPaths,
+        files: BuiltInFiles,
+    ) -> Self {
         Self {
-            checkout: Checkout::new(paths, Arc::new(output.clone())),
+            checkout: Checkout::new(paths, files, Arc::new(output.clone())),
             global,
             output,
             worker: None,
@@ -150,7 +160,7 @@ impl<'a> Session<'a> {
         };
         let checked =
             prepare::check(prepared, &checker, &self.cache, &progress, &self.cancel).await;
-        let led = led_to_owner(prepared, self.directories(), self.repo(), base).await;
+        let led = led_to_owner(prepared, &self.checkout, base).await;
         bar.finish_and_clear();
         prepared.findings = by_hand(led);
         checked.context("stopped")

@@ -96,10 +96,10 @@ pub(super) fn from_worker(
     };
     output.text(&status.text);
     if let Ok(Some(mirror)) = &mirror {
-        let session = Session::of_worker(mirror, output);
+        let session = Session::of_worker(mirror, output, files);
         mention_backups(&session, backup_shortfall(&session, None));
         notify::mention_nobody(output, notify::coverage(&session).as_ref());
-        mention_outdated(&session, files)?;
+        mention_outdated(&session, session.built_in())?;
     }
     Ok(Some(match status.verdict {
         StatusVerdict::Fine => Exit::Done,

@@ -71,7 +71,7 @@ pub(super) fn retry(
             .context("the worker does not repeat the roll")?;
     } else {
         // In the task's session, a roll would take the first Ctrl-C for the second.
-        let session = Session::new(global, session.output);
+        let session = Session::new(global, session.output, session.built_in());
         let what = RollArgs {
             rev: HEAD.to_owned(),
             retry: true,
@@ -79,5 +79,5 @@ pub(super) fn retry(
         let rolling = Box::pin(roll::roll(&session, &what, false, yes));
         return Ok(runtime()?.block_on(rolling)?.into());
     }
-    wait::run(global, session.output, None)
+    wait::run(global, session.output, session.built_in(), None)
 }

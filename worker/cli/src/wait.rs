@@ -28,7 +28,7 @@ use super::options::{Colour, Global};
 use super::output::Output;
 use super::session::Session;
 use super::status::StatusArgs;
-use super::{Exit, stop, worker, worker_checkout};
+use super::{BuiltInFiles, Exit, stop, worker, worker_checkout};
 
 /// For a worker that restarts, or a connection that a roll has cut.
 const RETURN: Duration = Duration::from_secs(60);
@@ -38,12 +38,13 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub(super) fn for_status(
     global: &Global,
     output: &Output,
+    files: &BuiltInFiles,
     args: &StatusArgs,
     is_remembered: bool,
 ) -> Result<ExitCode> {
-    match application_commit(global, output, args, is_remembered)? {
-        Some(wanted) => wait_for(global, output, StatusSubject::Application(wanted)),
-        None => run(global, output, args.rev.as_deref()),
+    match application_commit(global, output, files, args, is_remembered)? {
+        Some(wanted) => wait_for(global, output, files, StatusSubject::Application(wanted)),
+        None => run(global, output, files, args.rev.as_deref()),
     }
 }
 
@@ -51,6 +52,7 @@ pub(super) fn for_status(
 fn application_commit(
     global: &Global,
     output: &Output,
+    files: &BuiltInFiles,
     args: &StatusArgs,
     is_remembered: bool,
 ) -> Result<Option<ApplicationCommit>> {
@@ -71,7 +73,7 @@ fn application_commit(
     };
     let repositories = own_checkout::repositories(&root);
     if cluster.is_some() && !is_remembered {
-        let session = Session::new(global, output);
+        let session = Session::new(global, output, files);
         if follow_rule::of_repositories(&*session.snapshot(None)?, &repositories).is_empty() {
             return Ok(None);
         }
@@ -86,7 +88,12 @@ fn application_commit(
 }
 
 /// Waits for a commit of the cluster.
-pub(super) fn run(global: &Global, output: &Output, rev: Option<&str>) -> Result<ExitCode> {
+pub(super) fn run(
+    global: &Global,
+    output: &Output,
+    files: &BuiltInFiles,
+    rev: Option<&str>,
+) -> Result<ExitCode> {
     let is_checkout = worker_checkout::has_checkout(global);
     let commit = match rev {
         Some(id) if is_full_commit(id) => Some(id.to_ascii_lowercase()),
@@ -96,15 +103,23 @@ pub(super) fn run(global: &Global, output: &Output, rev: Option<&str>) -> Result
             Some(checkout::snapshot_rev(&global.repo, rev.unwrap_or("HEAD"))?.commit)
         }
     };
-    wait_for(global, output, StatusSubject::Commit(commit))
+    wait_for(global, output, files, StatusSubject::Commit(commit))
 }
 
-fn wait_for(global: &Global, output: &Output, subject: StatusSubject) -> Result<ExitCode> {
+fn wait_for(
+    global: &Global,
+    output: &Output,
+    files: &BuiltInFiles,
+    subject: StatusSubject,
+) -> Result<ExitCode> {
     ensure!(
         !output.is_json(),
         "--wait has no JSON output: use its exit code, then run `windlass status --format json`"
     );
-    let (session, given) = (Session::new(global, output), env::var_os("WINDLASS_CONFIG"));
+    let (session, given) = (
+        Session::new(global, output, files),
+        env::var_os("WINDLASS_CONFIG"),
+    );
     if given.is_none() && has_worker(&session) {
         return over_ssh(&session, global, subject);
     }

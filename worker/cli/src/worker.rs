@@ -2,18 +2,19 @@
 //! `accept` and `accept-rewind`.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::Context as _;
+use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_operations::console::Console as _;
-use windlass_operations::copies::builds;
 use windlass_operations::runtime::runtime;
 use windlass_report::report::message::Message;
 use windlass_service::config::{self, Config};
 use windlass_service::daemon;
 use windlass_service::telemetry;
 
-use super::Exit;
 use super::output::Output;
+use super::{BuiltInFiles, Exit};
 
 /// In a shell, the service's configuration is read with the service's credentials.
 pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
@@ -21,20 +22,19 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Config> {
     let given = std::env::var_os("CREDENTIALS_DIRECTORY").map(PathBuf::from);
     let of_service = Some(Path::new(config::SERVICE_CREDENTIALS))
         .filter(|folder| path == Path::new(config::SERVICE_CONFIG) && folder.is_dir());
-    read_with(path, given.as_deref().or(of_service))
+    Ok(config::read(path, given.as_deref().or(of_service))?)
 }
 
 /// For commands that only use the worker's database. They need no key, and an operator's shell has
 /// no credentials directory.
 pub(super) fn read_without_keys(path: &Path) -> anyhow::Result<Config> {
     require_worker(path)?;
-    read_with(path, Some(Path::new(config::CREDENTIALS)))
+    Ok(config::read(path, Some(Path::new(config::CREDENTIALS)))?)
 }
 
-fn read_with(path: &Path, credentials: Option<&Path>) -> anyhow::Result<Config> {
-    let config = config::read(path, credentials)?;
-    builds::use_worker_state(&config.state);
-    Ok(config)
+/// The components with which the worker's mirrors are read.
+pub(super) fn built_in(files: &BuiltInFiles, config: &Config) -> Arc<dyn BuiltInComponents> {
+    Arc::new(files.for_worker(&config.state))
 }
 
 fn require_worker(path: &Path) -> anyhow::Result<()> {
@@ -46,10 +46,11 @@ fn require_worker(path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(super) fn worker(path: &Path) -> anyhow::Result<Exit> {
+pub(super) fn worker(path: &Path, files: &BuiltInFiles) -> anyhow::Result<Exit> {
     let config = read(path)?;
     telemetry::init(&config.log)?;
-    runtime()?.block_on(daemon::run(config))?;
+    let built_in = built_in(files, &config);
+    runtime()?.block_on(daemon::run(config, built_in))?;
     Ok(Exit::Done)
 }
 

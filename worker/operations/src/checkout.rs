@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
+use windlass_adapters::git::built_in::BuiltInComponents as _;
 use windlass_adapters::git::checkout;
 use windlass_adapters::git::merge::Merged;
 use windlass_adapters::node::{Nodes, SshLogin, SshTarget};
@@ -29,7 +30,7 @@ use windlass_service::pipeline::render_guard::{self, RenderGuard};
 use windlass_service::roll::observe;
 
 use super::console::Console;
-use super::{Exit, examples};
+use super::{BuiltInFiles, Exit, examples};
 
 /// How many commits to search for one without errors.
 const COMMITS_BACK: u32 = 20;
@@ -53,15 +54,17 @@ pub struct CheckoutPaths {
 
 pub struct Checkout {
     paths: CheckoutPaths,
+    built_in: BuiltInFiles,
     console: Arc<dyn Console>,
     pub cache: PipelineCache,
     pub cancel: CancellationToken,
 }
 
 impl Checkout {
-    pub fn new(paths: CheckoutPaths, console: Arc<dyn Console>) -> Self {
+    pub fn new(paths: CheckoutPaths, built_in: BuiltInFiles, console: Arc<dyn Console>) -> Self {
         Self {
             paths,
+            built_in,
             console,
             cache: PipelineCache::default(),
             cancel: CancellationToken::new(),
@@ -70,7 +73,15 @@ impl Checkout {
 
     /// For the steps that clean up after this session was cancelled.
     pub(crate) fn uncancelled(&self) -> Self {
-        Self::new(self.paths.clone(), self.shared_console())
+        Self::new(
+            self.paths.clone(),
+            self.built_in.clone(),
+            self.shared_console(),
+        )
+    }
+
+    pub fn built_in(&self) -> &BuiltInFiles {
+        &self.built_in
     }
 
     pub fn console(&self) -> &dyn Console {
@@ -82,7 +93,7 @@ impl Checkout {
         Arc::clone(&self.console)
     }
 
-    /// The working tree, or a revision.
+    /// The working tree, or a revision, with the pinned components.
     pub fn snapshot(&self, rev: Option<&str>) -> anyhow::Result<Arc<Snapshot>> {
         let dir = &self.paths.repo;
         let snapshot = match rev {
@@ -90,12 +101,13 @@ impl Checkout {
             None => checkout::snapshot_worktree(dir)?,
             Some(rev) => checkout::snapshot_rev(dir, rev)?,
         };
-        Ok(Arc::new(snapshot))
+        Ok(Arc::new(self.built_in.expanded(snapshot)))
     }
 
     /// What merging a revision, or the working tree, into another would give.
     pub fn merged(&self, base: &str, head: Option<&str>) -> anyhow::Result<Merged> {
-        Ok(checkout::merged(&self.paths.repo, base, head)?)
+        let merged = checkout::merged(&self.paths.repo, base, head)?;
+        Ok(merged.map_snapshot(|snapshot| self.built_in.expanded(snapshot)))
     }
 
     /// Loads, cross-checks and renders.
@@ -298,7 +310,7 @@ impl Checkout {
 
     /// The model of another commit of this checkout; `None` if it cannot be read.
     pub fn defined(&self, commit: &str) -> Option<Arc<Model>> {
-        let snapshot = checkout::snapshot_rev(&self.paths.repo, commit).ok()?;
+        let snapshot = self.snapshot(Some(commit)).ok()?;
         model_despite_pin(&snapshot)
     }
 

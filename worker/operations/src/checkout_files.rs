@@ -1,4 +1,4 @@
-//! Replaces `embedded_files` in the library that tests link: it reads the same files at run time.
+//! Replaces `embedded_files` in unit tests: it reads the same files at run time.
 
 use std::path::Path;
 use std::sync::LazyLock;
@@ -14,15 +14,15 @@ pub static FILES: LazyLock<BuiltInFiles> = LazyLock::new(|| {
 });
 
 fn read(root: &Path) -> io::Result<BuiltInFiles> {
-    Ok(BuiltInFiles {
-        starter: read_dir(&root.join("repo-template"), "")?,
-        catalog: read_dir(&root.join("catalog"), "")?,
-        manual: read_dir(&root.join("docs"), "")?,
-        extra_pages: [
+    Ok(BuiltInFiles::new(
+        read_dir(&root.join("repo-template"), "")?,
+        read_dir(&root.join("catalog"), "")?,
+        read_dir(&root.join("docs"), "")?,
+        [
             File::new("changelog.md", fs::read(root.join("CHANGELOG.md"))?.leak()),
             File::new("security.md", fs::read(root.join("SECURITY.md"))?.leak()),
         ],
-    })
+    ))
 }
 
 fn read_dir(root: &Path, relative: &'static str) -> io::Result<Dir<'static>> {

@@ -56,9 +56,7 @@ pub trait Console: Send + Sync {
     fn ask(&self, question: &str) -> Option<String>;
 
     /// The same without showing the answer.
-    fn ask_secret(&self, _question: &str) -> Option<String> {
-        None
-    }
+    fn ask_secret(&self, question: &str) -> Option<String>;
 
     /// Whether a program on a node can talk to the owner directly.
     fn is_interactive(&self) -> bool;

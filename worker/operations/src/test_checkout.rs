@@ -9,6 +9,7 @@ use windlass_report::report::message::Text;
 use windlass_report::report::terminal::Layout;
 
 use crate::checkout::{Checkout, CheckoutPaths};
+use crate::checkout_files::FILES;
 use crate::console::Console;
 
 #[derive(Default)]
@@ -26,7 +27,7 @@ pub(crate) fn open(repo: &Path, console: Arc<RecordedConsole>) -> Checkout {
         state: None,
         worker_state: None,
     };
-    Checkout::new(paths, console)
+    Checkout::new(paths, FILES.clone(), console)
 }
 
 impl Console for RecordedConsole {
@@ -48,6 +49,9 @@ impl Console for RecordedConsole {
         false
     }
     fn ask(&self, _: &str) -> Option<String> {
+        None
+    }
+    fn ask_secret(&self, _: &str) -> Option<String> {
         None
     }
     fn is_interactive(&self) -> bool {

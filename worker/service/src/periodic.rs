@@ -24,10 +24,9 @@ pub(crate) trait PeriodicTask: Send + 'static {
     fn run_once(&mut self, now: Timestamp)
     -> impl Future<Output = anyhow::Result<Duration>> + Send;
 
-    /// Ends the delay early. It is dropped when the delay ends first.
-    fn woken(&mut self) -> impl Future<Output = ()> + Send {
-        std::future::pending()
-    }
+    /// Ends the delay early. It is dropped when the delay ends first. A task that nothing wakes
+    /// stays pending.
+    fn woken(&mut self) -> impl Future<Output = ()> + Send;
 }
 
 /// The cluster, which is empty for a task of the whole worker, and the task.

@@ -202,6 +202,7 @@ impl Server {
                 file: self.dir.path().join(token),
             },
             authorities: authorities.map(|name| self.dir.path().join(name)),
+            extra_authorities: None,
             signers: None,
         };
         let mirror = tempfile::tempdir().unwrap();

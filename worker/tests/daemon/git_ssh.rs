@@ -130,6 +130,7 @@ impl Server {
                 host_keys: vec![pinned],
             },
             authorities: None,
+            extra_authorities: None,
             signers: None,
         };
         let mirror = self.path(&format!("{key}-{host}.git"));

@@ -114,6 +114,10 @@ impl NodeReader for Nodes {
         }
         Ok(self.ports.lock().unwrap().clone())
     }
+
+    async fn glance(&self, name: &NodeName) -> Result<NodeState, NodeError> {
+        self.status(name).await
+    }
 }
 
 pub(crate) struct SandboxFixture {
@@ -276,6 +280,7 @@ pub(crate) fn with(dir: &Path, nodes: Nodes, stranger: SandboxedRenderer) -> Pre
         branch: "main".to_owned(),
         access: GitCredentials::Open,
         authorities: None,
+        extra_authorities: None,
         signers: None,
     };
     let mirror = Mirror::new(dir.join("previews.git"), remote, String::new());

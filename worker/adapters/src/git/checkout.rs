@@ -1,5 +1,6 @@
 //! Reads snapshots of a checkout: of its files, committed or not, or of any revision. A working
-//! tree is read as if it were hostile: links are not followed.
+//! tree is read as if it were hostile: links are not followed. The snapshots have the repository's
+//! own files; `BuiltInComponents::expanded` adds those of pinned components.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::{self, DirEntry, File};
@@ -13,7 +14,7 @@ use windlass_model::snapshot::{MAX_FILE_BYTES, Snapshot, SnapshotEntry};
 
 use super::merge::{self, Merged};
 use super::tree::{self, SnapshotBuilder};
-use super::{GitError, built_in, libgit2};
+use super::{GitError, libgit2};
 
 /// Used in place of a commit's id and subject.
 const WORKTREE: (&str, &str) = ("worktree", "uncommitted changes");
@@ -31,7 +32,7 @@ pub fn snapshot_worktree(dir: &Path) -> Result<Snapshot, GitError> {
     let worktree = Worktree::open(&dir);
     worktree.read(&dir, "", 1, &mut builder)?;
     let above = tree::attributes_above(&worktree.prefix, |path| worktree.small_file(path));
-    Ok(built_in::expanded(builder.snapshot.with_plain_text(&above)))
+    Ok(builder.finish(&above))
 }
 
 /// The files that Git ignores in the subfolders of `folder`. Only `.env` and YAML files have their

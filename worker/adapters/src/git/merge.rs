@@ -36,6 +36,20 @@ pub enum Merged {
     },
 }
 
+impl Merged {
+    /// Changes the snapshot of a clean merge.
+    #[must_use]
+    pub fn map_snapshot(self, change: impl FnOnce(Snapshot) -> Snapshot) -> Self {
+        match self {
+            Self::Clean { tree, snapshot } => Self::Clean {
+                tree,
+                snapshot: change(snapshot),
+            },
+            conflicted @ Self::Conflicted { .. } => conflicted,
+        }
+    }
+}
+
 impl Mirror {
     /// Fetches the watched branch and a reference such as `refs/pull/12/head` or
     /// `refs/merge-requests/3/head`. Returns both commits.
@@ -82,7 +96,9 @@ impl Mirror {
         libgit2::apply();
         let repository = self.open()?;
         let (base, head) = (find(&repository, base)?, find(&repository, head)?);
-        commits(&repository, (&base, &head), self.folder()).map_err(|error| self.damaged(&error))
+        let merged = commits(&repository, (&base, &head), self.folder())
+            .map_err(|error| self.damaged(&error))?;
+        Ok(merged.map_snapshot(|snapshot| self.expanded(snapshot)))
     }
 
     /// Applies the branch's changes between two commits to `onto` alone. `None` if they cannot be
@@ -92,8 +108,9 @@ impl Mirror {
         let repository = self.open()?;
         let onto = find(&repository, onto)?;
         let (from, to) = (find(&repository, from)?, find(&repository, to)?);
-        replayed(&repository, &onto, (&from, &to), self.folder())
-            .map_err(|error| self.damaged(&error))
+        let snapshot = replayed(&repository, &onto, (&from, &to), self.folder())
+            .map_err(|error| self.damaged(&error))?;
+        Ok(snapshot.map(|snapshot| self.expanded(snapshot)))
     }
 }
 

@@ -4,11 +4,13 @@
 //! All functions block, so async callers use `GitSource`.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use git2::{ErrorCode, Oid, Repository};
 use windlass_model::model::follow_rule::listed_id;
 use windlass_model::snapshot::Snapshot;
 
+use super::built_in::BuiltInComponents;
 use super::remote::{Remote, access_to};
 use super::transport::{TransportError, TransportFault, damage_of};
 use super::{GitError, libgit2, signature, stored_sources, tree};
@@ -24,6 +26,8 @@ pub struct Mirror {
     remote: Remote,
     /// The cluster's folder in the repository; empty for the whole of it.
     folder: String,
+    /// Without them, a snapshot lacks its pinned components, and its pin is refused as unknown.
+    pub(super) built_in: Option<Arc<dyn BuiltInComponents>>,
 }
 
 /// How a commit relates to the one rolled out before it.
@@ -41,6 +45,16 @@ impl Mirror {
             dir,
             remote,
             folder,
+            built_in: None,
+        }
+    }
+
+    /// Adds the pinned components to every snapshot.
+    #[must_use]
+    pub fn with_built_in(self, built_in: Arc<dyn BuiltInComponents>) -> Self {
+        Self {
+            built_in: Some(built_in),
+            ..self
         }
     }
 
@@ -70,7 +84,15 @@ impl Mirror {
         libgit2::apply();
         let repository = self.open()?;
         let commit = find(&repository, commit)?;
-        tree::snapshot_of(&repository, &commit, &self.folder).map_err(|error| self.damaged(&error))
+        let read = tree::snapshot_of(&repository, &commit, &self.folder);
+        Ok(self.expanded(read.map_err(|error| self.damaged(&error))?))
+    }
+
+    pub(super) fn expanded(&self, snapshot: Snapshot) -> Snapshot {
+        match &self.built_in {
+            Some(built_in) => built_in.expanded(snapshot),
+            None => snapshot,
+        }
     }
 
     /// Checks the commit's signature, if signatures are required.

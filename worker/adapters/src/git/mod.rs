@@ -24,7 +24,6 @@ mod transport_error;
 pub mod tree;
 
 pub use program::require_program;
-pub use remote::trust_also;
 
 /// Why Git returned no commit. The variant tells the caller whether to retry, to refuse with a
 /// finding, or to clone again.

@@ -1,13 +1,9 @@
 //! The repository from which definitions are fetched, and the credentials for it. The URL comes
 //! from the worker's own configuration, never from a webhook.
 
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::path::PathBuf;
 
 use super::transport::GitAccess;
-
-/// Applies to the whole process, as the machine's own roots do.
-static EXTRA_CA: OnceLock<PathBuf> = OnceLock::new();
 
 /// A remote repository with the credentials for it. Secrets are read from their files at every
 /// fetch, so that a replaced token needs no restart, and none stays in memory.
@@ -19,6 +15,8 @@ pub struct Remote {
     /// PEM file with the only authorities that are trusted for https. Without it, the machine's
     /// roots count.
     pub authorities: Option<PathBuf>,
+    /// PEM file with authorities that count beside the machine's roots: `ca_file` in worker.yaml.
+    pub extra_authorities: Option<PathBuf>,
     /// ssh-keygen's file of the signers whose commits may be rolled out. Without it, no signature
     /// is needed.
     pub signers: Option<PathBuf>,
@@ -39,17 +37,11 @@ pub enum GitCredentials {
     },
 }
 
-/// Also trusts the authorities in this PEM file (`ca_file` in worker.yaml), for repositories that
-/// name none.
-pub fn trust_also(file: &Path) {
-    drop(EXTRA_CA.set(file.to_path_buf()));
-}
-
 pub fn access_to(remote: &Remote) -> GitAccess {
     let mut access = GitAccess {
         url: remote.url.clone(),
         only_ca: remote.authorities.clone(),
-        extra_ca: EXTRA_CA.get().cloned(),
+        extra_ca: remote.extra_authorities.clone(),
         ..GitAccess::default()
     };
     match remote.access.clone() {

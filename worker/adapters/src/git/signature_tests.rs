@@ -39,6 +39,7 @@ impl SignatureFixture {
             branch: "main".to_owned(),
             access: GitCredentials::Open,
             authorities: None,
+            extra_authorities: None,
             signers: Some(dir.path().join("signers")),
         };
         let mirror = Mirror::new(dir.path().join("mirror.git"), remote, String::new());

@@ -12,7 +12,9 @@ use tokio::sync::Mutex;
 use windlass_engine::releases::RolledFiles;
 use windlass_model::ids::is_full_commit;
 use windlass_model::snapshot::Snapshot;
+use windlass_report::preview::built_in::BuiltInUpdate;
 
+use super::built_in::BuiltInComponents;
 use super::credit::{self, Credited};
 use super::folder_versions::{self, FolderVersions};
 use super::history::MirrorHistory;
@@ -27,6 +29,7 @@ const FIRST_WAIT: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone)]
 pub struct GitSource {
     dir: PathBuf,
+    built_in: Option<Arc<dyn BuiltInComponents>>,
     mirror: Arc<Mutex<Mirror>>,
 }
 
@@ -34,6 +37,7 @@ impl GitSource {
     pub fn new(mirror: Mirror) -> Self {
         Self {
             dir: mirror.dir().to_owned(),
+            built_in: mirror.built_in.clone(),
             mirror: Arc::new(Mutex::new(mirror)),
         }
     }
@@ -90,6 +94,14 @@ impl GitSource {
         let [onto, from, to] = [onto, from, to].map(str::to_owned);
         self.with_mirror(move |mirror| mirror.replay(&onto, &from, &to))
             .await
+    }
+
+    /// The part of a change that only adds, removes or updates built-in components.
+    pub async fn built_in_update(&self, old: &Snapshot, new: &Snapshot) -> Option<BuiltInUpdate> {
+        let built_in = self.built_in.clone()?;
+        let [old, new] = [old, new].map(Snapshot::clone);
+        let comparing = tokio::task::spawn_blocking(move || built_in.update_between(&old, &new));
+        comparing.await.ok()?
     }
 
     async fn with_mirror<T, F>(&self, work: F) -> Result<T, GitError>

@@ -75,6 +75,7 @@ fn mirror(dir: &Path, url: &str, folder: &str) -> Mirror {
         branch: "main".to_owned(),
         access: GitCredentials::Open,
         authorities: None,
+        extra_authorities: None,
         signers: None,
     };
     Mirror::new(dir.join("mirror.git"), remote, folder.to_owned())

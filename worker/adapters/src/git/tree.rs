@@ -6,11 +6,10 @@ use std::sync::Arc;
 
 use git2::{Commit, ObjectType, Oid, Repository, Tree, TreeEntry};
 use windlass_model::model::UnreadPaths;
+use windlass_model::pin::EXPANSION_FILE;
 use windlass_model::snapshot::{
     ATTRIBUTES_FILE, MAX_DEPTH, MAX_FILE_BYTES, MAX_FILES, MAX_TOTAL_BYTES, Snapshot, SnapshotEntry,
 };
-
-use super::built_in;
 
 /// The mode of a symbolic link.
 const SYMLINK: i32 = 0o120_000;
@@ -39,7 +38,7 @@ pub(super) fn snapshot_of_tree<'repo>(
         builder.unread = UnreadPaths::new(&cluster);
         read(repository, &tree, "", 1, &mut builder)?;
     }
-    Ok(built_in::expanded(builder.snapshot.with_plain_text(&above)))
+    Ok(builder.finish(&above))
 }
 
 fn small_file(repository: &Repository, tree: &Tree<'_>, path: &str) -> Option<Vec<u8>> {
@@ -67,7 +66,7 @@ pub(super) fn attributes_above(
 
 /// A snapshot that is being read, within the limits.
 pub(super) struct SnapshotBuilder {
-    pub(super) snapshot: Snapshot,
+    snapshot: Snapshot,
     pub(super) unread: UnreadPaths,
     bytes: u64,
 }
@@ -84,6 +83,14 @@ impl SnapshotBuilder {
             unread: UnreadPaths::default(),
             bytes: 0,
         }
+    }
+
+    /// `above` comes from `attributes_above`.
+    pub(super) fn finish(self, above: &[(&str, Vec<u8>)]) -> Snapshot {
+        let mut snapshot = self.snapshot.with_plain_text(above);
+        // A crafted tree can have any path, but only the expansion of a pin may write this one.
+        snapshot.entries.remove(EXPANSION_FILE);
+        snapshot
     }
 
     /// Whether the reading must end.

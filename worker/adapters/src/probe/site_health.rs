@@ -160,10 +160,12 @@ fn site_gates(observed: &Observed) -> SiteGates<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::net::SocketAddr;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use serde_json::{Value, json};
     use tokio::time::{Instant, sleep};
+    use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 
     use super::*;
 
@@ -185,6 +187,18 @@ mod tests {
                 ok: !is_dead,
                 seen: if is_dead { "no answer" } else { "200 OK" }.to_owned(),
             }
+        }
+
+        fn vantage(&self) -> Option<String> {
+            None
+        }
+
+        async fn observe(&self, _: &ProbeQuery, _: Duration) -> ProbeAnswer {
+            ProbeAnswer::NoRoute
+        }
+
+        async fn serial(&self, _: SocketAddr, _: &str) -> Option<u32> {
+            None
         }
     }
 

@@ -31,10 +31,13 @@ pub enum Disposition {
 
 pub trait Handler: Send + Sync + 'static {
     fn handle(&self, event: Event) -> impl Future<Output = Disposition> + Send;
+}
 
+/// Handles one cluster's events one after the other.
+pub trait SerialHandler: Handler {
     /// An event arrived for the cluster. It may have to wait until the handler is done with
     /// another.
-    fn event_arrived(&self) {}
+    fn event_arrived(&self);
 }
 
 /// Handles events until `stop`; a running handler ends first.
@@ -44,7 +47,7 @@ pub async fn consume<H>(
     cluster: ClusterName,
     stop: CancellationToken,
 ) where
-    H: Handler,
+    H: SerialHandler,
 {
     tokio::select! {
         () = one_by_one(&queue, &handler, &cluster, &stop) => {}
@@ -59,7 +62,7 @@ async fn watch_for_events<H>(
     cluster: &ClusterName,
 ) -> Infallible
 where
-    H: Handler,
+    H: SerialHandler,
 {
     loop {
         queue.wait_for_event(cluster).await;
@@ -185,6 +188,10 @@ mod tests {
             drop(answers);
             answer.expect("a panic on purpose")
         }
+    }
+
+    impl SerialHandler for Scripted {
+        fn event_arrived(&self) {}
     }
 
     struct World {
@@ -401,7 +408,9 @@ mod tests {
             self.stop.cancel();
             Disposition::Ack
         }
+    }
 
+    impl SerialHandler for Hearing {
         fn event_arrived(&self) {
             self.heard.notify_one();
         }

@@ -24,7 +24,7 @@ const LOOKED: &str = "Exit codes:
 /// What is done.
 #[derive(Debug, Clone, Subcommand)]
 #[command(after_help = STORY)]
-pub enum CertCommand {
+pub(crate) enum CertCommand {
     /// Lists the certificates with their expiry, their next renewal and the nodes that serve them.
     #[command(after_help = LOOKED)]
     List {
@@ -130,25 +130,25 @@ impl CertCommand {
 }
 
 #[derive(Debug, Clone, Args)]
-pub struct Look {
+pub(crate) struct Look {
     /// Do not check which certificates the nodes serve.
     #[arg(long)]
-    pub no_probe: bool,
+    pub(crate) no_probe: bool,
 }
 
 /// Whose certificates.
 #[derive(Debug, Clone, Args)]
-pub struct ClusterOption {
+pub(crate) struct ClusterOption {
     /// Its name in the worker's configuration; needed where the worker watches several.
     #[arg(long, value_name = "NAME")]
-    pub cluster: Option<String>,
+    pub(crate) cluster: Option<String>,
     #[command(flatten)]
-    pub config: ConfigArg,
+    pub(crate) config: ConfigArg,
 }
 
 /// Why a certificate is declared void.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum RevokeReason {
+pub(crate) enum RevokeReason {
     Unspecified,
     /// Somebody else has, or may have, the private key.
     KeyCompromise,

@@ -3,5 +3,5 @@
 mod args;
 mod run;
 
-pub use args::CertCommand;
+pub(super) use args::CertCommand;
 pub(super) use run::{report_findings, run};

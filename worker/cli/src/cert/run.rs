@@ -14,7 +14,6 @@ use windlass_operations::runtime::runtime;
 use windlass_report::report::escape::{clean, clean_lines};
 use windlass_report::report::message::{Level, Message, Step};
 use windlass_report::report::terminal::Layout;
-use windlass_service::acme;
 use windlass_service::certificates::{
     self, CertificateManager, CertificateView, DesiredCertificates, OperationError,
 };
@@ -22,17 +21,18 @@ use windlass_service::config::Config;
 use windlass_service::daemon::certificates::{open, put_in_use, renew};
 
 use super::args::{CertCommand, RevokeReason};
-use crate::Exit;
 use crate::output::Output;
-use crate::worker::{read, read_without_keys};
+use crate::worker::{built_in, read, read_without_keys};
+use crate::{BuiltInFiles, Exit};
 
-pub(crate) fn run(output: &Output, command: &CertCommand) -> anyhow::Result<Exit> {
+pub(crate) fn run(
+    output: &Output,
+    files: &BuiltInFiles,
+    command: &CertCommand,
+) -> anyhow::Result<Exit> {
     let of = command.cluster_option();
     let config = read_config(&of.config.config)?;
-    if let Some(file) = &config.ca_file {
-        acme::trust_also(file);
-    }
-    let manager = open(&config, of.cluster.as_deref())?;
+    let manager = open(&config, of.cluster.as_deref(), &built_in(files, &config))?;
     runtime()?.block_on(async {
         match manager.refresh().await {
             Ok(true) => {}

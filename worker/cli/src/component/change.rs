@@ -3,7 +3,6 @@
 use anyhow::{Context as _, Result};
 use windlass_adapters::git::checkout;
 use windlass_engine::plan::Inventory;
-use windlass_model::pin::without_pinned;
 use windlass_model::snapshot::Snapshot;
 use windlass_operations::console::Console as _;
 use windlass_operations::copies::advice::outdated_line;
@@ -144,7 +143,8 @@ fn carry_out(
     if let Some(edit) = edit {
         edit.write(updater.repo)?;
     }
-    let copies = installed(updater.catalog, &checkout::snapshot_worktree(updater.repo)?)?;
+    let written = checkout::snapshot_worktree(updater.repo)?;
+    let copies = installed(updater.catalog, &updater.built_in.expanded(written))?;
     let mut message = report::done(updater.catalog, &plan.changes, &copies, &ignored, moved_pin);
     message.about.extend(outdated_line(&copies));
     message.about.extend(report::newer(&copies));
@@ -178,7 +178,7 @@ pub(super) fn write(
             format!("components/{name} is only partly written; `git status` shows what changed")
         })?;
     }
-    let snapshot = without_pinned(checkout::snapshot_worktree(repo)?);
+    let snapshot = checkout::snapshot_worktree(repo)?;
     let ignored = (plan.changes.iter())
         .flat_map(FolderChange::writes)
         .map(|(path, _)| path)

@@ -9,6 +9,7 @@ mod report;
 mod show;
 
 use anyhow::{Result, ensure};
+use windlass_adapters::git::built_in::BuiltInComponents as _;
 use windlass_adapters::git::checkout;
 use windlass_model::ids::NodeName;
 use windlass_model::pin::{ComponentPin, is_unresolved};
@@ -35,7 +36,7 @@ pub(super) fn run(
         "there is no cluster.yaml in `{}`; run this in the cluster's folder, or give `-C DIR`",
         repo.display()
     );
-    let snapshot = checkout::snapshot_worktree(repo)?;
+    let snapshot = files.expanded(checkout::snapshot_worktree(repo)?);
     if let Some(limit) = &snapshot.over_limit {
         anyhow::bail!("the repository exceeds a limit: {limit}");
     }
@@ -48,6 +49,7 @@ pub(super) fn run(
     let updater = CopyUpdater {
         catalog: &catalog,
         repo,
+        built_in: files,
         copies: &copies,
         pin,
     };

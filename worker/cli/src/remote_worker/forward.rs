@@ -35,7 +35,7 @@ pub(crate) fn forward(session: &Session<'_>, command: &ProgramCommand) -> Result
             | Cert(_)
             | Event(_)
             | Forge(_)
-            | Notify(NotifyAction::OnWorker(_))
+            | Notify(NotifyAction::Test { .. })
     );
     let arguments = std::env::args_os().skip(1);
     let words = typed::without_given(arguments.map(|word| word.to_string_lossy().into_owned()));

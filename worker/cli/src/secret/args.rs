@@ -3,7 +3,7 @@
 use clap::Subcommand;
 
 #[derive(Debug, Clone, Subcommand)]
-pub enum SecretCommand {
+pub(crate) enum SecretCommand {
     /// Encrypts a value as the secret NAME: prompts for it, or reads a file: `windlass secret set NAME <FILE`.
     ///
     /// What is typed is not shown. It is written to secrets/NAME.age for the recipients in cluster.yaml; commit it as

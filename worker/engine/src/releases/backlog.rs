@@ -25,9 +25,7 @@ pub trait BranchHistory {
     /// Whether it has the signature that the cluster may require.
     fn is_trusted(&self, commit: &str) -> bool;
     /// Whether it has the `RENEWAL_TRAILER`.
-    fn is_renewal(&self, _commit: &str) -> bool {
-        false
-    }
+    fn is_renewal(&self, commit: &str) -> bool;
 }
 
 pub struct ReleaseBacklog<'a> {

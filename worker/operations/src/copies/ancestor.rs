@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
+use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_adapters::git::{blobs, checkout};
 use windlass_model::collect::CollectMap as _;
 
@@ -46,6 +47,7 @@ pub fn find(
 /// The base that the owner names: a release, or a revision in which the folder was unchanged.
 pub(super) fn named(
     catalog: &ComponentCatalog,
+    built_in: &dyn BuiltInComponents,
     repo: &Path,
     name: &str,
     base: &str,
@@ -55,6 +57,7 @@ pub(super) fn named(
         return MergeBase::new(copy.files);
     }
     let snapshot = checkout::snapshot_rev(repo, base).ok();
+    let snapshot = snapshot.map(|snapshot| built_in.expanded(snapshot));
     let folder = snapshot.and_then(|snapshot| files::folders(&snapshot).remove(name));
     let folder = folder.with_context(|| {
         let releases: Vec<&str> = released.iter().filter_map(|copy| copy.release).collect();

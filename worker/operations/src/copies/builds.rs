@@ -6,7 +6,6 @@ use std::cmp::Reverse;
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, Result};
@@ -23,14 +22,8 @@ const INSTALLED: &str = "/usr/local/share/windlass";
 const KEPT_BUILDS: usize = 10;
 const KEPT_UNUSED: Duration = Duration::from_secs(180 * 24 * 3600);
 
-static WORKER_STATE: OnceLock<PathBuf> = OnceLock::new();
-
-/// Saves builds in a worker's state directory, instead of in the user's data directory.
-pub fn use_worker_state(state: &Path) {
-    WORKER_STATE.get_or_init(|| state.to_owned());
-}
-
-fn folder() -> Option<PathBuf> {
+/// The folder for saved builds in the user's data directory.
+pub(crate) fn user_folder() -> Option<PathBuf> {
     let absolute = |name| {
         std::env::var_os(name)
             .map(PathBuf::from)
@@ -39,10 +32,7 @@ fn folder() -> Option<PathBuf> {
     // A follower's HOME is /nonexistent, which a worker with root would otherwise create.
     let home = absolute("HOME").filter(|home| home.is_dir());
     let data = absolute("XDG_DATA_HOME").or_else(|| Some(home?.join(".local/share")));
-    WORKER_STATE
-        .get()
-        .cloned()
-        .or_else(|| Some(data?.join("windlass")))
+    Some(data?.join("windlass"))
 }
 
 pub(crate) fn file_name(digest: &Digest) -> String {
@@ -59,13 +49,13 @@ pub fn save_or_warn(catalog: &ComponentCatalog, console: &dyn Console) {
 }
 
 pub(super) fn save(catalog: &ComponentCatalog) -> Result<()> {
-    let folder = folder().context("HOME is not set")?;
+    let folder = catalog.builds_folder.as_ref().context("HOME is not set")?;
     let path = folder.join(file_name(catalog.digest()));
     if path.exists() {
         mark_used(&path);
         return Ok(());
     }
-    let file = fs::create_dir_all(&folder).and_then(|()| tempfile::NamedTempFile::new_in(&folder));
+    let file = fs::create_dir_all(folder).and_then(|()| tempfile::NamedTempFile::new_in(folder));
     let mut archive = tar::Builder::new(file.with_context(|| folder.display().to_string())?);
     for (name, files) in &catalog.today {
         let origin = origin::text(catalog, name, None)?;
@@ -84,7 +74,7 @@ pub(super) fn save(catalog: &ComponentCatalog) -> Result<()> {
     file.as_file().sync_all()?;
     file.persist(path)?;
     // The next saved build tries again.
-    drop(delete_unused(&folder));
+    drop(delete_unused(folder));
     Ok(())
 }
 
@@ -111,8 +101,9 @@ fn delete_unused(folder: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn archive(digest: &Digest) -> Option<Vec<u8>> {
-    let mut folders = folder().into_iter().chain([INSTALLED.into()]);
+pub(crate) fn archive(catalog: &ComponentCatalog, digest: &Digest) -> Option<Vec<u8>> {
+    let own = catalog.builds_folder.as_deref();
+    let mut folders = own.into_iter().chain([Path::new(INSTALLED)]);
     folders.find_map(|folder| {
         let path = folder.join(file_name(digest));
         mark_used(&path);
@@ -121,8 +112,8 @@ pub(crate) fn archive(digest: &Digest) -> Option<Vec<u8>> {
 }
 
 /// The saved components, each with its `.origin`. The caller must verify their digest.
-pub(super) fn load(digest: &Digest) -> Option<ByName> {
-    catalog::unpack(archive(digest)?.as_slice()).ok()
+pub(super) fn load(catalog: &ComponentCatalog, digest: &Digest) -> Option<ByName> {
+    catalog::unpack(archive(catalog, digest)?.as_slice()).ok()
 }
 
 #[cfg(test)]

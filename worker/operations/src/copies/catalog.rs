@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
-use std::path::Path;
-use std::sync::OnceLock;
+use std::path::{Path, PathBuf};
+use std::sync::{Once, OnceLock};
 
 use anyhow::{Context as _, ensure};
 use flate2::read::GzDecoder;
@@ -29,6 +29,10 @@ pub struct ComponentCatalog {
     digest: OnceLock<Digest>,
     /// Oldest first.
     releases: Vec<RecordedRelease>,
+    /// Where the components of this and earlier builds are saved.
+    pub(super) builds_folder: Option<PathBuf>,
+    /// Today's components are saved when a pin first names them.
+    pub(super) saved: Once,
 }
 
 /// `NUMBER-RELEASE.tar.gz`, an archive of `repo-template/components`.
@@ -126,7 +130,11 @@ pub struct ShippedCopy<'c> {
 }
 
 impl ComponentCatalog {
-    pub fn new(starter: &Dir<'_>, catalog: &Dir<'static>) -> anyhow::Result<Self> {
+    pub fn new(
+        starter: &Dir<'_>,
+        catalog: &Dir<'static>,
+        builds_folder: Option<PathBuf>,
+    ) -> anyhow::Result<Self> {
         let index = catalog.get_file("catalog.yaml");
         let index = index.and_then(|file| file.contents_utf8());
         let index = index.context("the program lacks catalog.yaml")?;
@@ -148,6 +156,8 @@ impl ComponentCatalog {
             today,
             digest: OnceLock::new(),
             releases: releases.collect::<anyhow::Result<_>>()?,
+            builds_folder,
+            saved: Once::new(),
         };
         catalog.validate()?;
         Ok(catalog)

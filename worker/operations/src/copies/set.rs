@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Once};
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use windlass_model::ids::Digest;
@@ -52,13 +52,12 @@ impl<'c> ComponentSet<'c> {
         let digest: Digest = pin.digest.parse().ok()?;
         let is_pinned = |set: &Self| set.digest == digest && set.release == pin.release.value;
         if let Some(current) = Some(Self::current(catalog)).filter(is_pinned) {
-            static SAVED: Once = Once::new();
             // The command that wrote the pin has warned if nothing can be written.
-            SAVED.call_once(|| drop(builds::save(catalog)));
+            catalog.saved.call_once(|| drop(builds::save(catalog)));
             return Some(current);
         }
         let released = Self::released(catalog, &pin.release).filter(is_pinned);
-        released.or_else(|| Self::saved(pin, &digest).filter(is_pinned))
+        released.or_else(|| Self::saved(catalog, pin, &digest).filter(is_pinned))
     }
 
     fn released(catalog: &'c ComponentCatalog, release: &str) -> Option<Self> {
@@ -71,8 +70,9 @@ impl<'c> ComponentSet<'c> {
         })
     }
 
-    fn saved(pin: &ComponentPin, digest: &Digest) -> Option<Self> {
-        let mut components = builds::load(digest).filter(|_| !pin.is_from_later_release())?;
+    fn saved(catalog: &ComponentCatalog, pin: &ComponentPin, digest: &Digest) -> Option<Self> {
+        let mut components =
+            builds::load(catalog, digest).filter(|_| !pin.is_from_later_release())?;
         let origins = components
             .iter_mut()
             .map(|(name, files)| Some((name.clone(), files.remove(ORIGIN_FILE)?)));

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
+use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_adapters::git::checkout;
 use windlass_model::pin::ComponentPin;
 use windlass_model::snapshot::conflict_marker;
@@ -76,6 +77,8 @@ pub struct GivenBases {
 pub struct CopyUpdater<'a, 'c> {
     pub catalog: &'c ComponentCatalog,
     pub repo: &'a Path,
+    /// Completes the snapshots that are read from `repo`.
+    pub built_in: &'a dyn BuiltInComponents,
     pub copies: &'a [InstalledCopy<'c>],
     pub pin: Option<ComponentPin>,
 }
@@ -164,7 +167,7 @@ impl<'c> CopyUpdater<'_, 'c> {
     /// Without names, and where the pin moves: every component that comes from Windlass.
     pub fn update(&self, names: &[String], bases: &GivenBases) -> Result<UpdatePlan<'c>> {
         let head = checkout::snapshot_rev(self.repo, "HEAD").unwrap_or_default();
-        let committed = files::folders(&head);
+        let committed = files::folders(&self.built_in.expanded(head));
         let mut plan = UpdatePlan::default();
         let mut needed = Vec::new();
         let mut is_all = names.is_empty();
@@ -244,7 +247,9 @@ impl<'c> CopyUpdater<'_, 'c> {
         if matches!(copy.lineage, Lineage::Newer) {
             return Ok(None);
         }
-        let named = |base: &String| ancestor::named(self.catalog, self.repo, &copy.name, base);
+        let named = |base: &String| {
+            ancestor::named(self.catalog, self.built_in, self.repo, &copy.name, base)
+        };
         if let Some(base) = bases.by_name.get(&copy.name) {
             return named(base).map(Some);
         }

@@ -27,6 +27,7 @@ pub(crate) fn add(
     let updater = CopyUpdater {
         catalog: &catalog,
         repo: session.repo(),
+        built_in: files,
         copies: &copies,
         pin: ComponentPin::of(change.snapshot()),
     };

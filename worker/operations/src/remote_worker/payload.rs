@@ -103,8 +103,8 @@ impl WorkerPayload {
         let pin = ComponentPin::of(&*session.snapshot(None)?);
         let set = pin.and_then(|pin| ComponentSet::pinned(&catalog, &pin));
         if let Some(set) = set.filter(ComponentSet::is_saved_build) {
-            let archive =
-                builds::archive(&set.digest).context("cannot read the pinned components")?;
+            let archive = builds::archive(&catalog, &set.digest)
+                .context("cannot read the pinned components")?;
             self.add(&builds::file_name(&set.digest), archive);
         }
         Ok(())

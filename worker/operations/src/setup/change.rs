@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use windlass_adapters::git::{built_in, checkout};
+use windlass_adapters::git::built_in::BuiltInComponents as _;
+use windlass_adapters::git::checkout;
 use windlass_adapters::secrets::{self, age, generate};
 use windlass_model::encrypted_secrets::{self, EncryptedSecret, path_of, public_path_of};
 use windlass_model::finding::{Findings, Severity};
@@ -21,12 +22,14 @@ use windlass_report::report::findings::{self, Style};
 
 use super::wanted_secrets::wanted;
 use super::{git, interruption};
+use crate::BuiltInFiles;
 use crate::backup::kit_record;
 use crate::checkout::Checkout;
 
 #[derive(Clone)]
 pub struct RepoChange {
     dir: PathBuf,
+    built_in: BuiltInFiles,
     before: Arc<Snapshot>,
     after: Snapshot,
 }
@@ -51,6 +54,7 @@ impl RepoChange {
         interruption::watch(session.shared_console());
         Self {
             dir: dir.to_owned(),
+            built_in: session.built_in().clone(),
             before: Arc::default(),
             after: Snapshot::of_texts("worktree", []),
         }
@@ -107,7 +111,7 @@ impl RepoChange {
         self.after.entries.insert(path.to_owned(), entry);
         if path == pin::CLUSTER {
             let written = pin::without_pinned(std::mem::take(&mut self.after));
-            self.after = built_in::expanded(written);
+            self.after = self.built_in.expanded(written);
         }
     }
 

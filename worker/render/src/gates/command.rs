@@ -19,6 +19,14 @@ impl GateKind for At<String> {
         vec![("command", self)]
     }
 
+    fn broken_rule(&self) -> Option<&'static str> {
+        None
+    }
+
+    fn expectations(&self) -> Vec<(String, Self)> {
+        Vec::new()
+    }
+
     fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding> {
         let run = node.rendering.text("command")?;
         let line = run.lines().map(str::trim).find(|line| !line.is_empty());

@@ -13,19 +13,13 @@ pub(crate) trait GateKind {
     fn place(&self, file: &str) -> Option<Location>;
 
     /// The rule for its keys that it breaks.
-    fn broken_rule(&self) -> Option<&'static str> {
-        None
-    }
+    fn broken_rule(&self) -> Option<&'static str>;
 
     /// Its texts that may hold template expressions, with their keys.
-    fn templates(&self) -> Vec<(&'static str, &At<String>)> {
-        Vec::new()
-    }
+    fn templates(&self) -> Vec<(&'static str, &At<String>)>;
 
     /// The texts that it looks for in an answer, with their keys. They have the place of the gate.
-    fn expectations(&self) -> Vec<(String, At<String>)> {
-        Vec::new()
-    }
+    fn expectations(&self) -> Vec<(String, At<String>)>;
 
     /// What it asks of a node; nothing where the node serves nothing of the kind.
     fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding>;

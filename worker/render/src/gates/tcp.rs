@@ -26,6 +26,18 @@ impl GateKind for TcpGate {
         Some(self.port.location(file))
     }
 
+    fn broken_rule(&self) -> Option<&'static str> {
+        None
+    }
+
+    fn templates(&self) -> Vec<(&'static str, &At<String>)> {
+        Vec::new()
+    }
+
+    fn expectations(&self) -> Vec<(String, At<String>)> {
+        Vec::new()
+    }
+
     fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding> {
         let connect = node.socket(self.on.as_ref(), &self.port, self.port.get())?;
         let label = format!("{connect} is open");

@@ -33,6 +33,18 @@ impl GateKind for TlsGate {
         Some(self.certificate.location(file))
     }
 
+    fn broken_rule(&self) -> Option<&'static str> {
+        None
+    }
+
+    fn templates(&self) -> Vec<(&'static str, &At<String>)> {
+        Vec::new()
+    }
+
+    fn expectations(&self) -> Vec<(String, At<String>)> {
+        Vec::new()
+    }
+
     fn resolve(&self, node: &GateNode<'_>) -> Result<Vec<ResolvedProbe>, Finding> {
         let at = &self.certificate;
         let known = node.model.certificates.keys().map(|name| name.as_str());

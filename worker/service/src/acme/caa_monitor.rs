@@ -2,6 +2,7 @@
 //! It asks all of them, because an order would find out only when the second one is needed.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use axum::body::Bytes;
@@ -23,7 +24,10 @@ const RETRY: Duration = Duration::from_secs(3600);
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
-pub struct CaaMonitor(Mutex<Remembered>);
+pub struct CaaMonitor {
+    ca_file: Option<PathBuf>,
+    remembered: Mutex<Remembered>,
+}
 
 #[derive(Debug, Default)]
 struct Remembered {
@@ -34,6 +38,14 @@ struct Remembered {
 }
 
 impl CaaMonitor {
+    /// The roots in `ca_file` are trusted beside each authority's own.
+    pub fn new(ca_file: Option<PathBuf>) -> Self {
+        Self {
+            ca_file,
+            remembered: Mutex::default(),
+        }
+    }
+
     /// The warnings that the last call did not have.
     pub async fn new_findings(&self, model: &Model, snapshot: &Snapshot) -> Vec<Finding> {
         let mut zones = model.zones.values();
@@ -42,7 +54,7 @@ impl CaaMonitor {
         let authorities = acme.flat_map(|acme| &acme.authorities);
         let requests: Vec<_> = authorities.map(|it| self.refresh(it, snapshot)).collect();
         join_all(requests).await;
-        let mut remembered = self.0.lock();
+        let mut remembered = self.remembered.lock();
         let findings = caa_exclusions(model, snapshot, &remembered.identities);
         let before = std::mem::replace(&mut remembered.reported, findings.clone());
         findings
@@ -53,12 +65,13 @@ impl CaaMonitor {
 
     async fn refresh(&self, authority: &Authority, snapshot: &Snapshot) {
         let directory = &authority.directory.value;
-        let next = self.0.lock().next_request.get(directory).copied();
+        let next = self.remembered.lock().next_request.get(directory).copied();
         if next.is_some_and(|next| Instant::now() < next) {
             return;
         }
-        let stated = tokio::time::timeout(TIMEOUT, identities(authority, snapshot)).await;
-        let mut remembered = self.0.lock();
+        let asking = identities(authority, snapshot, self.ca_file.clone());
+        let stated = tokio::time::timeout(TIMEOUT, asking).await;
+        let mut remembered = self.remembered.lock();
         let wait = match stated.ok().flatten() {
             Some(stated) => {
                 remembered.identities.insert(directory.clone(), stated);
@@ -76,11 +89,16 @@ impl CaaMonitor {
 }
 
 /// Empty if the directory states none; `None` if it cannot be read.
-async fn identities(authority: &Authority, snapshot: &Snapshot) -> Option<Vec<String>> {
+async fn identities(
+    authority: &Authority,
+    snapshot: &Snapshot,
+    ca_file: Option<PathBuf>,
+) -> Option<Vec<String>> {
     let root = authority.root.as_ref().and_then(|root| snapshot.file(root));
     let access = AcmeCredentials {
         root: root.map(|pem| String::from_utf8_lossy(pem).into_owned()),
         machines: false,
+        ca_file,
         eab: None,
         zone_key: None,
         contact: Vec::new(),

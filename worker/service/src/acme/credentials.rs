@@ -1,10 +1,10 @@
 //! The credentials for one authority: roots, secrets and contact addresses.
 
+use std::path::PathBuf;
+
 use windlass_model::ids::Digest;
 use windlass_model::model::{Authority, Challenge};
 use windlass_model::secrets::SecretText;
-
-use super::ca_file::further;
 
 /// What the worker needs to connect to one authority.
 #[derive(Debug, Clone)]
@@ -13,6 +13,8 @@ pub struct AcmeCredentials {
     pub root: Option<String>,
     /// Also trust this machine's roots.
     pub machines: bool,
+    /// `ca_file` of worker.yaml, whose roots are trusted in any case.
+    pub ca_file: Option<PathBuf>,
     /// The key of the external account binding, if the authority requires one.
     pub eab: Option<SecretText>,
     /// The key that signs updates of the challenge zone, in base64.
@@ -21,6 +23,17 @@ pub struct AcmeCredentials {
 }
 
 impl AcmeCredentials {
+    /// The content of `ca_file`. It is read each time, so that a new root needs no restart.
+    pub(super) fn extra_roots(&self) -> Vec<u8> {
+        let Some(file) = &self.ca_file else {
+            return Vec::new();
+        };
+        std::fs::read(file).unwrap_or_else(|error| {
+            tracing::warn!(file = %file.display(), %error, "cannot read `ca_file`; its roots are not trusted");
+            Vec::new()
+        })
+    }
+
     /// A digest of all settings that the authority's reply depends on: a failure under other
     /// settings does not delay an order.
     pub fn settings(&self, authority: &Authority, challenge: Challenge) -> Digest {
@@ -36,7 +49,7 @@ impl AcmeCredentials {
         let parts = [
             challenge.to_vec(),
             self.root.clone().unwrap_or_default().into_bytes(),
-            further().unwrap_or_default(),
+            self.extra_roots(),
             key_id.unwrap_or_default().into_bytes(),
             secret(&self.eab),
             secret(&self.zone_key),

@@ -7,7 +7,6 @@
 mod account;
 mod admin;
 mod at_rest;
-mod ca_file;
 mod caa_monitor;
 mod certificate_files;
 mod cloudflare;
@@ -41,7 +40,6 @@ mod shared_orders;
 mod transport;
 
 pub use admin::{Reason, revoke, roll_account_key};
-pub use ca_file::trust_also;
 pub use caa_monitor::CaaMonitor;
 pub use certificate_files::CertificateFiles;
 pub use credentials::AcmeCredentials;

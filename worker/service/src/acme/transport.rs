@@ -18,7 +18,6 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use windlass_model::model::Authority;
 
-use super::ca_file::further;
 use super::credentials::AcmeCredentials;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -61,8 +60,8 @@ impl Transport {
                 .add(root)
                 .map_err(|error| format!("the CA's root is unusable: {error}"))?;
         }
-        let further = further().unwrap_or_default();
-        roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&further).flatten());
+        let extra = access.extra_roots();
+        roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&extra).flatten());
         let tls = windlass_adapters::tls_client::trusting(roots)?;
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(tls)

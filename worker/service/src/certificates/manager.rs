@@ -2,6 +2,7 @@
 //! worker stores it. Orders nothing.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
@@ -30,6 +31,8 @@ pub struct CertificateManager {
     pub files: CertificateFiles,
     /// Without `ordered` at a worker that orders nothing.
     pub directories: Directories,
+    /// Further roots for the connections to authorities.
+    pub ca_file: Option<PathBuf>,
 }
 
 /// What the commit that was rolled out last says of certificates.

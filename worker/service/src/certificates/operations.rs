@@ -107,7 +107,12 @@ impl CertificateManager {
             if self.journal.credentials(directory).await?.is_none() {
                 continue;
             }
-            let access = access_of(authority, &contact, &picture.snapshot);
+            let access = access_of(
+                authority,
+                &contact,
+                &picture.snapshot,
+                self.ca_file.as_deref(),
+            );
             acme::roll_account_key(&self.journal, authority, directory, &access)
                 .await
                 .map_err(|why| anyhow!(why))?;
@@ -249,11 +254,13 @@ pub(super) fn access_of(
     authority: &Authority,
     contact: &[String],
     snapshot: &Snapshot,
+    ca_file: Option<&Path>,
 ) -> AcmeCredentials {
     let root = authority.root.as_ref().and_then(|root| snapshot.file(root));
     AcmeCredentials {
         root: root.map(|pem| String::from_utf8_lossy(pem).into_owned()),
         machines: false,
+        ca_file: ca_file.map(Path::to_owned),
         // An existing account needs no binding.
         eab: None,
         zone_key: None,

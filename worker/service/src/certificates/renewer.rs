@@ -2,6 +2,7 @@
 //! orders that are due, and publishes new certificates as an event. It never rolls them itself.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -54,6 +55,8 @@ pub(crate) struct Renewer<A> {
     pub(crate) directories: Directories,
     pub(crate) decrypted: DecryptedCache,
     pub(crate) caa: CaaMonitor,
+    /// Further roots for the connections to authorities.
+    pub(crate) ca_file: Option<PathBuf>,
 }
 
 impl<A: PublishIssued> Renewer<A> {
@@ -89,6 +92,7 @@ impl<A: PublishIssued> Renewer<A> {
         let round = Round {
             snapshot: &snapshot,
             materials: &materials,
+            ca_file: self.ca_file.as_deref(),
             rolled,
             silent: Mutex::default(),
         };
@@ -377,6 +381,7 @@ fn origin(
 struct Round<'a> {
     snapshot: &'a Snapshot,
     materials: &'a RenderSecrets,
+    ca_file: Option<&'a Path>,
     rolled: Option<Timestamp>,
     /// Directories that did not answer: each further certificate would wait for the same timeout.
     silent: Mutex<BTreeMap<String, NoRenewalInfo>>,
@@ -431,6 +436,7 @@ fn access(wanted: &DesiredCertificate, authority: usize, round: &Round<'_>) -> A
     AcmeCredentials {
         root: root.map(|pem| String::from_utf8_lossy(pem).into_owned()),
         machines: false,
+        ca_file: round.ca_file.map(Path::to_owned),
         eab: secret.map(|secret| SecretText::new(secret.reveal())),
         zone_key: key.map(|secret| SecretText::new(secret.reveal())),
         contact: wanted.contact.clone(),

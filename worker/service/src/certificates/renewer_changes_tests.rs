@@ -108,6 +108,7 @@ async fn nobody_is_asked_when_to_renew_what_has_expired() {
     cluster.world.pebble.stop();
     let materials = RenderSecrets::none(SecretText::new(""));
     let round = Round {
+        ca_file: None,
         snapshot: &snapshot,
         materials: &materials,
         rolled: None,

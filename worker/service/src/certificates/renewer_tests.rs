@@ -117,6 +117,7 @@ impl Cluster {
             branch: "main".to_owned(),
             access: GitAccess::Open,
             authorities: None,
+            extra_authorities: None,
             signers: None,
         };
         let store = self.world.store();
@@ -124,6 +125,7 @@ impl Cluster {
         let mirror = Mirror::new(self.world.path().join("mirror.git"), remote, String::new());
         Renewer {
             caa: CaaMonitor::default(),
+            ca_file: None,
             source: GitSource::new(mirror),
             order_runner: OrderRunner {
                 journal: own.journal,

@@ -50,8 +50,9 @@ impl CertificateManager {
     ) -> anyhow::Result<Issuer> {
         let acme = picture.model.cluster.acme.iter();
         let mut all = acme.flat_map(|acme| &acme.authorities).map(|at| &at.value);
+        let ca_file = self.ca_file.as_deref();
         let known = |authority: &Authority| Issuer {
-            access: access_of(authority, &wanted.contact, &picture.snapshot),
+            access: access_of(authority, &wanted.contact, &picture.snapshot, ca_file),
             authority: authority.clone(),
         };
         if let Some(named) = named {
@@ -80,7 +81,7 @@ impl CertificateManager {
             root: None,
             eab: None,
         };
-        let mut access = access_of(&authority, &wanted.contact, &picture.snapshot);
+        let mut access = access_of(&authority, &wanted.contact, &picture.snapshot, ca_file);
         access.root = Some(self.files.roots());
         access.machines = true;
         Ok(Issuer { authority, access })

@@ -1,6 +1,7 @@
 //! Builds a cluster's certificate manager and its renewals from `worker.yaml`, and publishes an
 //! operator's requests. Commands and the worker get the same folders and keys from here.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::bail;
@@ -9,6 +10,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
 use uuid::Uuid;
+use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_adapters::git::mirror::Mirror;
 use windlass_adapters::git::remote::{GitCredentials, Remote};
 use windlass_adapters::git::source::GitSource;
@@ -35,13 +37,17 @@ use crate::deploy::fleet::SshFleet;
 use crate::http01_tokens::Http01Tokens;
 
 /// For a command beside the worker. `cluster` is only needed if there are several.
-pub fn open(config: &Config, cluster: Option<&str>) -> anyhow::Result<CertificateManager> {
+pub fn open(
+    config: &Config,
+    cluster: Option<&str>,
+    built_in: &Arc<dyn BuiltInComponents>,
+) -> anyhow::Result<CertificateManager> {
     let cluster = match (cluster, &config.clusters[..]) {
         (None, [only]) => &only.value,
         (None, _) => bail!("the worker watches several clusters: give --cluster"),
         (Some(name), _) => config.cluster(name)?,
     };
-    manager_for(config, cluster, &open_store(config)?)
+    manager_for(config, cluster, &open_store(config)?, built_in)
 }
 
 pub(super) fn resolver(config: &Config) -> Resolver {
@@ -54,6 +60,7 @@ pub(super) fn manager_for(
     config: &Config,
     cluster: &ClusterConfig,
     store: &Store,
+    built_in: &Arc<dyn BuiltInComponents>,
 ) -> anyhow::Result<CertificateManager> {
     let name = &cluster.name;
     let at_rest = AtRest::new(&config.age_identities);
@@ -66,11 +73,12 @@ pub(super) fn manager_for(
     }
     Ok(CertificateManager {
         cluster: name.clone(),
-        source: source(config, cluster, ""),
+        source: source(config, cluster, "", built_in),
         store: store.clone(),
         journal,
         directories: directories(config, cluster),
         files,
+        ca_file: config.ca_file.clone(),
     })
 }
 
@@ -85,15 +93,25 @@ pub fn directories(config: &Config, cluster: &ClusterConfig) -> Directories {
     }
 }
 
-/// A mirror of the cluster's repository. The suffix gives each mirror a folder of its own.
-pub(super) fn source(config: &Config, cluster: &ClusterConfig, suffix: &str) -> GitSource {
-    let repository = &cluster.repository;
-    let remote = remote_of(repository);
-    let dir = config.state.join(format!("{}{suffix}.git", cluster.name));
-    GitSource::new(Mirror::new(dir, remote, repository.path.clone()))
+/// The suffix gives each mirror of a cluster a folder of its own.
+pub(super) fn mirror_dir(config: &Config, cluster: &ClusterConfig, suffix: &str) -> PathBuf {
+    config.state.join(format!("{}{suffix}.git", cluster.name))
 }
 
-pub(super) fn remote_of(repository: &RepositoryConfig) -> Remote {
+/// A mirror of the cluster's repository, in `mirror_dir`.
+pub(super) fn source(
+    config: &Config,
+    cluster: &ClusterConfig,
+    suffix: &str,
+    built_in: &Arc<dyn BuiltInComponents>,
+) -> GitSource {
+    let repository = &cluster.repository;
+    let dir = mirror_dir(config, cluster, suffix);
+    let mirror = Mirror::new(dir, remote_of(config, repository), repository.path.clone());
+    GitSource::new(mirror.with_built_in(Arc::clone(built_in)))
+}
+
+pub(super) fn remote_of(config: &Config, repository: &RepositoryConfig) -> Remote {
     let credentials = match (&repository.token_file, &repository.key_file) {
         (Some(file), _) => GitCredentials::Token {
             user: repository.user.clone(),
@@ -110,6 +128,7 @@ pub(super) fn remote_of(repository: &RepositoryConfig) -> Remote {
         branch: repository.branch.clone(),
         access: credentials,
         authorities: repository.ca_file.clone(),
+        extra_authorities: config.ca_file.clone(),
         signers: repository.signed_by.clone(),
     }
 }
@@ -118,13 +137,14 @@ pub(super) fn remote_of(repository: &RepositoryConfig) -> Remote {
 /// publishes their events.
 pub(super) fn start_renewals(
     (config, cluster): (&Config, &ClusterConfig),
+    built_in: &Arc<dyn BuiltInComponents>,
     queue: &QueueBackend,
     challenges: &Http01Tokens,
     deployer: &DeployHandler<SshFleet>,
     handlers: &mut HandlerRegistry,
 ) -> anyhow::Result<RenewalScheduler> {
     let deploy = &deployer.reconciler;
-    let manager = manager_for(config, cluster, &deploy.store)?;
+    let manager = manager_for(config, cluster, &deploy.store, built_in)?;
     if let Err(why) = manager.files.seal() {
         tracing::error!(cluster = %cluster.name, why, "cannot encrypt the stored certificates; they stay unencrypted");
     }
@@ -152,7 +172,8 @@ pub(super) fn start_renewals(
             ..Directories::default()
         },
         decrypted: DecryptedCache::default(),
-        caa: CaaMonitor::default(),
+        caa: CaaMonitor::new(config.ca_file.clone()),
+        ca_file: config.ca_file.clone(),
     };
     let (next_sender, next) = watch::channel(Timestamp::now());
     let handler = RenewalHandler {

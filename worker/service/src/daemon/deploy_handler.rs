@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use sd_notify::NotifyState;
 use tokio::sync::{Mutex, MutexGuard, Notify, watch};
-use windlass_adapters::queue::consumer::{Disposition, Handler};
+use windlass_adapters::queue::consumer::{Disposition, Handler, SerialHandler};
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::releases::RollCause;
@@ -179,7 +179,9 @@ impl<F: Fleet> Handler for DeployHandler<F> {
             Err(EventError::Failed(error)) => Disposition::Fail(format!("{error:#}")),
         }
     }
+}
 
+impl<F: Fleet> SerialHandler for DeployHandler<F> {
     fn event_arrived(&self) {
         self.reconciler.roller.newer_commit.wake();
     }

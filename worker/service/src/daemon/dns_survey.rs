@@ -54,6 +54,10 @@ impl PeriodicTask for DnsSurvey {
         }
         Ok(TICK)
     }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
+    }
 }
 
 impl DnsSurvey {
@@ -88,7 +92,7 @@ impl DnsSurvey {
         self.lookups.extend(found);
         let sites = Arc::new(judged(&model, &self.lookups));
         self.surveys
-            .change_with_details(&self.cluster, |_, details| details.dns = sites);
+            .change(&self.cluster, |survey| survey.dns = sites);
         (self.surveyed, self.due) = (Some(model), Instant::now() + UNWELL_EVERY);
     }
 

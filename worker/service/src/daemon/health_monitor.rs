@@ -142,6 +142,10 @@ impl PeriodicTask for HealthMonitor {
         }
         Ok(TICK)
     }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
+    }
 }
 
 impl HealthMonitor {
@@ -173,8 +177,8 @@ impl HealthMonitor {
     /// While this worker changes nodes, their answers say little.
     fn is_busy(&self) -> bool {
         let reconciler = &self.deployer.reconciler;
-        let (_, details) = self.surveys.with_details(&reconciler.cluster);
-        details.rollback.is_some() || reconciler.roller.live.trace(&reconciler.cluster).is_some()
+        let survey = self.surveys.get(&reconciler.cluster);
+        survey.rollback.is_some() || reconciler.roller.live.trace(&reconciler.cluster).is_some()
     }
 
     /// Each of several workers checks every node, also during another's roll. A check that waits
@@ -223,8 +227,8 @@ impl HealthMonitor {
             self.render().await;
         }
         let (defined, reconciler) = (self.defined.as_ref()?, &self.deployer.reconciler);
-        let (before, details) = self.surveys.with_details(&reconciler.cluster);
-        let systems = node_system::of_all(&defined.nodes, &observed, &details.systems).await;
+        let before = self.surveys.get(&reconciler.cluster);
+        let systems = node_system::of_all(&defined.nodes, &observed, &before.systems).await;
         let check = HealthCheck {
             probes: Probes {
                 nodes: &*defined.nodes,
@@ -250,15 +254,14 @@ impl HealthMonitor {
         }
         let is_unsure = facts.observed.states().any(NodeState::is_changing)
             || survey.faults.values().any(|fault| !fault.is_sure());
-        let applications = facts.applications(&details.applications);
+        let applications = facts.applications(&before.applications);
         let snapshot = self.health.add(facts).await;
-        self.surveys
-            .change_with_details(&reconciler.cluster, |all, details| {
-                all.nodes = Some(Arc::new(survey));
-                details.systems = Arc::new(systems);
-                details.applications = Arc::new(applications);
-                details.health = Some(Arc::new(snapshot));
-            });
+        self.surveys.change(&reconciler.cluster, |all| {
+            all.nodes = Some(Arc::new(survey));
+            all.systems = Arc::new(systems);
+            all.applications = Arc::new(applications);
+            all.health = Some(Arc::new(snapshot));
+        });
         let tracker = &self.health.tracker;
         let has_step = self.surveys.progress(&reconciler.cluster).has_step;
         Some(if has_step && tracker.is_only_converging() {
@@ -281,8 +284,8 @@ impl HealthMonitor {
     /// runs nothing on the nodes.
     async fn probe_sites(&mut self) {
         let reconciler = &self.deployer.reconciler;
-        let (_, details) = self.surveys.with_details(&reconciler.cluster);
-        let (Some(defined), Some(last)) = (&self.defined, details.health) else {
+        let survey = self.surveys.get(&reconciler.cluster);
+        let (Some(defined), Some(last)) = (&self.defined, survey.health) else {
             return;
         };
         let probes = Probes {
@@ -296,10 +299,9 @@ impl HealthMonitor {
                 .boxed()
                 .await;
         let snapshot = self.health.record(facts, Timestamp::now()).await;
-        self.surveys
-            .change_with_details(&reconciler.cluster, |_, details| {
-                details.health = Some(Arc::new(snapshot))
-            });
+        self.surveys.change(&reconciler.cluster, |survey| {
+            survey.health = Some(Arc::new(snapshot))
+        });
     }
 
     /// Which commit the nodes run, and their drift.
@@ -392,10 +394,9 @@ impl HealthMonitor {
             let trusted = pushed_keys::added(&topology.model, newer.as_deref());
             let nodes = reconciler.roller.fleet.nodes(&trusted);
             let nodes = Arc::new(nodes.context("cannot set up ssh")?);
-            self.surveys
-                .change_with_details(&reconciler.cluster, |_, details| {
-                    details.logs = Some(Arc::<Nodes>::downgrade(&nodes));
-                });
+            self.surveys.change(&reconciler.cluster, |survey| {
+                survey.logs = Some(Arc::<Nodes>::downgrade(&nodes));
+            });
             self.connections.send_replace(Arc::downgrade(&nodes));
             self.defined = Some(Definitions {
                 commit: commit.to_owned(),

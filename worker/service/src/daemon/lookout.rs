@@ -149,7 +149,7 @@ impl Lookout {
     fn pause_after_health_check(&mut self, now: Timestamp) -> Option<Duration> {
         let (calm_at, reconciler) = (self.calm_at.take()?, &self.deployer.reconciler);
         let surveys = reconciler.roller.live.surveys();
-        let health = surveys.with_details(&reconciler.cluster).1.health?;
+        let health = surveys.get(&reconciler.cluster).health?;
         let (checked, standings) = (health.facts.now.timestamp(), &health.facts.standings);
         let counts = (calm_at..now).contains(&checked) && are_healthy(standings);
         let left = Duration::try_from(LONGEST_INTERVAL - now.duration_since(checked)).ok()?;
@@ -160,7 +160,7 @@ impl Lookout {
     async fn fingerprint(&mut self, now: Timestamp) -> Option<String> {
         let reconciler = &self.deployer.reconciler;
         let surveys = reconciler.roller.live.surveys();
-        let health = surveys.with_details(&reconciler.cluster).1.health?;
+        let health = surveys.get(&reconciler.cluster).health?;
         let age = Duration::try_from(now.duration_since(health.facts.now.timestamp())).ok()?;
         let is_healthy = age < HEALTH_LASTS && are_healthy(&health.facts.standings);
         if self.calm.is_none() || !is_healthy || self.is_rolling() {

@@ -62,7 +62,7 @@ impl MirrorUpkeep {
     ) -> Self {
         Self {
             deployer: Arc::clone(deployer),
-            requests: certificates::source(config, cluster, "-requests").mirror_dir(),
+            requests: certificates::mirror_dir(config, cluster, "-requests"),
             seen: MirrorUse::default(),
             due: Instant::now() + IDLE_INTERVAL,
         }
@@ -110,6 +110,10 @@ impl PeriodicTask for MirrorUpkeep {
             }
         }
         Ok(INTERVAL)
+    }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
     }
 }
 

@@ -11,6 +11,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::Store;
 use windlass_model::ids::ClusterName;
@@ -35,6 +36,7 @@ const RETRY: Duration = Duration::from_secs(10);
 pub(super) fn start(
     config: &Config,
     api: &Arc<Api>,
+    built_in: &Arc<dyn BuiltInComponents>,
     driver: &mut PeriodicDriver,
 ) -> anyhow::Result<()> {
     let mut slots = Vec::new();
@@ -49,7 +51,7 @@ pub(super) fn start(
         claims.extend(shared.map(|shared| (cluster.name.clone(), shared)));
         let (slot, receiver) = watch::channel(AudienceSlot::Unread);
         slots.push(receiver);
-        let targets = RolledTargets::new(config, cluster, api.store.clone());
+        let targets = RolledTargets::new(config, cluster, api.store.clone(), built_in);
         driver
             .tasks
             .spawn(targets.follow(slot, driver.stop.clone()));
@@ -99,11 +101,16 @@ pub struct RolledTargets {
 }
 
 impl RolledTargets {
-    pub fn new(config: &Config, cluster: &ClusterConfig, store: Store) -> Self {
+    pub fn new(
+        config: &Config,
+        cluster: &ClusterConfig,
+        store: Store,
+        built_in: &Arc<dyn BuiltInComponents>,
+    ) -> Self {
         Self {
             cluster: cluster.name.clone(),
             store,
-            source: certificates::source(config, cluster, ""),
+            source: certificates::source(config, cluster, "", built_in),
             identities: config.age_identities.clone(),
             ca_file: config.ca_file.clone(),
         }

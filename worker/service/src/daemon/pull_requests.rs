@@ -7,6 +7,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_adapters::check::{Checker, Sandbox};
 use windlass_adapters::forge::{ForgeAddress, ForgeClient};
+use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::queue::consumer::{Disposition, Handler};
 use windlass_adapters::queue::job_pool::HandlerRegistry;
@@ -46,8 +47,8 @@ impl Handler for Reviewer {
 /// Registers the handler of the cluster's pull requests, and returns their poller; `None` if the
 /// cluster has no forge.
 pub(super) fn start_pull_requests<F>(
-    config: &Config,
-    cluster: &ClusterConfig,
+    (config, cluster): (&Config, &ClusterConfig),
+    built_in: &Arc<dyn BuiltInComponents>,
     (deployer, queue): (&DeployHandler<F>, &QueueBackend),
     handlers: &mut HandlerRegistry,
 ) -> anyhow::Result<Option<Poller>> {
@@ -57,6 +58,7 @@ pub(super) fn start_pull_requests<F>(
     let handler = Arc::new(request_handler(
         config,
         (cluster, forge),
+        built_in,
         &deployer.reconciler,
         queue,
     )?);
@@ -74,6 +76,7 @@ pub(super) fn start_pull_requests<F>(
 fn request_handler<F>(
     config: &Config,
     (cluster, forge): (&ClusterConfig, &ForgeConfig),
+    built_in: &Arc<dyn BuiltInComponents>,
     deploy: &Reconciler<F>,
     queue: &QueueBackend,
 ) -> anyhow::Result<ClusterHandler> {
@@ -83,7 +86,7 @@ fn request_handler<F>(
     let previews = PreviewRunner::new(
         cluster.name.clone(),
         // Commits of strangers stay out of the mirror that rolls read.
-        certificates::source(config, cluster, "-requests"),
+        certificates::source(config, cluster, "-requests", built_in),
         deploy.pipeline.materials.clone(),
         (SandboxedRenderer::of_this_program(sandbox), checker),
         readers,

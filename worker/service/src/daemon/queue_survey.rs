@@ -32,6 +32,10 @@ impl PeriodicTask for BrokerSurvey {
         }
         Ok(TICK)
     }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
+    }
 }
 
 /// A task of its own, because reading dead letters may wait for another reader.
@@ -69,6 +73,10 @@ impl PeriodicTask for DeadEventSurvey {
         } else {
             TICK
         })
+    }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
     }
 }
 

@@ -115,9 +115,9 @@ impl PeriodicTask for RolledCommitTask {
         let code = running_code(&reconciler.pipeline.source, live.as_ref()).await;
         self.live = live;
         let surveys = reconciler.roller.live.surveys();
-        surveys.change_with_details(&reconciler.cluster, |_, details| {
-            details.code = Arc::new(code.unwrap_or_default());
-            details.single_points.clone_from(&commit.single_points);
+        surveys.change(&reconciler.cluster, |survey| {
+            survey.code = Arc::new(code.unwrap_or_default());
+            survey.single_points.clone_from(&commit.single_points);
         });
         self.sender.send_replace(Some(commit));
         Ok(INTERVAL)

@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 use windlass_adapters::check::{Checker, Sandbox, SandboxLimits};
 use windlass_adapters::git;
+use windlass_adapters::git::built_in::BuiltInComponents;
 use windlass_adapters::probe::NetProber;
 use windlass_adapters::queue::consumer::consume;
 use windlass_adapters::queue::job_pool::{self, HandlerRegistry, run_jobs};
@@ -25,6 +26,7 @@ use windlass_adapters::store::Store;
 
 use super::app_follow::context::FollowContext;
 use super::app_follow::task::AppFollowTask;
+use super::certificates::start_renewals;
 use super::deploy_handler::{DeployHandler, DriftHandler};
 use super::dns_survey::DnsSurvey;
 use super::follow::task::ProgressTask;
@@ -39,7 +41,6 @@ use super::systemd::{notify, watchdog};
 use super::traffic_monitor::TrafficMonitor;
 use super::watcher::{Pace, Watcher};
 use super::{certificates, keys, pull_requests, queues, shutdown, status_socket, webhooks};
-use crate::acme;
 use crate::certificates::StatusCache;
 use crate::certificates::monitor::CertificateMonitor;
 use crate::config::{ClusterConfig, Config};
@@ -61,7 +62,7 @@ const LOCK_ATTEMPTS: u32 = 50;
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
 /// Runs until SIGTERM or SIGINT, then until the active turn has ended.
-pub async fn run(config: Config) -> anyhow::Result<()> {
+pub async fn run(config: Config, built_in: Arc<dyn BuiltInComponents>) -> anyhow::Result<()> {
     git::require_program()?;
     keys::examine(&config);
     make_private(&config.state)?;
@@ -72,15 +73,20 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     if let QueueBackend::Embedded(queue) = &queue {
         queue.reclaim().await?;
     }
-    let result = run_tasks(config, store, &queue).await;
+    let result = run_tasks(config, &built_in, store, &queue).await;
     queue.close().await;
     result
 }
 
-async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow::Result<()> {
+async fn run_tasks(
+    config: Config,
+    built_in: &Arc<dyn BuiltInComponents>,
+    store: Store,
+    queue: &QueueBackend,
+) -> anyhow::Result<()> {
     // Before a roll is resumed, so that a signal does not cut its turn short.
     let stop = shutdown::on_signal()?;
-    let prober = Arc::new(prober(&config)?);
+    let prober = NetProber::of_worker(config.ca_file.as_deref(), &config.state).map(Arc::new)?;
     let api = Arc::new(api(&config, &store, queue));
     let mut driver = PeriodicDriver::new(stop.clone(), api.live.tasks.clone());
     let (challenges, sources) = (Http01Tokens::default(), CommitSources::default());
@@ -90,16 +96,16 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     if let Some(serving) = serve_acme_challenges(&config, &challenges, &stop).await? {
         driver.tasks.spawn(serving);
     }
-    super::notifications::start(&config, &api, &mut driver)?;
+    super::notifications::start(&config, &api, built_in, &mut driver)?;
     let mut deployers = Vec::new();
     for cluster in &config.clusters {
-        let deployer = deployer(&config, cluster, &api, &prober, &stop)?;
+        let deployer = deployer(&config, cluster, built_in, &api, &prober, &stop)?;
         let pipeline = &deployer.reconciler.pipeline;
         let (source, materials) = (pipeline.source.clone(), pipeline.materials.clone());
         sources.add(&cluster.name, source, materials);
         deployers.push(Arc::new(deployer));
     }
-    let followed = start_progress(&config, &api, &deployers, &mut driver)?;
+    let followed = start_progress(&config, built_in, &api, &deployers, &mut driver)?;
     for deployer in &deployers {
         // An unfinished roll comes before new events. If this fails, the first event retries it.
         deployer.recover().await;
@@ -111,21 +117,21 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
     for ((cluster, deployer), followed) in config.clusters.iter().zip(deployers).zip(followed) {
         let drift = DriftHandler(Arc::clone(&deployer));
         handlers.on(&cluster.name, EventKind::Probe, drift);
+        let of = (&config, &cluster.value);
         if let Some(poller) =
-            pull_requests::start_pull_requests(&config, cluster, (&deployer, queue), &mut handlers)?
+            pull_requests::start_pull_requests(of, built_in, (&deployer, queue), &mut handlers)?
         {
             driver.spawn(Some(&cluster.name), poller.into_task());
         }
         let watcher = watcher(&config, cluster, queue, &deployer);
         driver.spawn(Some(&cluster.name), watcher.into_task());
         if config.acme.is_some() {
-            let of = (&config, &cluster.value);
             let scheduler =
-                certificates::start_renewals(of, queue, &challenges, &deployer, &mut handlers)?;
+                start_renewals(of, built_in, queue, &challenges, &deployer, &mut handlers)?;
             driver.spawn(Some(&cluster.name), scheduler.into_task());
         }
         driver.spawn(Some(&cluster.name), AppFollowTask::new(followed));
-        start_monitors(&config, cluster, &api, &deployer, &mut driver)?;
+        start_monitors(&config, cluster, built_in, &api, &deployer, &mut driver)?;
         let consumer = consume(queue.clone(), deployer, cluster.name.clone(), stop.clone());
         driver.tasks.spawn(end(consumer));
     }
@@ -143,6 +149,7 @@ async fn run_tasks(config: Config, store: Store, queue: &QueueBackend) -> anyhow
 /// Before a roll is resumed, so that it can be followed. Returns what each cluster's followers share.
 fn start_progress(
     config: &Config,
+    built_in: &Arc<dyn BuiltInComponents>,
     api: &Arc<Api>,
     deployers: &[Arc<DeployHandler<SshFleet>>],
     driver: &mut PeriodicDriver,
@@ -153,7 +160,7 @@ fn start_progress(
         let manager = config
             .acme
             .as_ref()
-            .map(|_| certificates::manager_for(config, cluster, &api.store));
+            .map(|_| certificates::manager_for(config, cluster, &api.store, built_in));
         let task = ProgressTask::new(Arc::clone(api), Arc::clone(deployer), manager.transpose()?);
         driver.spawn(Some(&cluster.name), task);
     }
@@ -171,12 +178,13 @@ fn start_housekeeping(api: &Arc<Api>, driver: &mut PeriodicDriver) {
 fn start_monitors(
     config: &Config,
     cluster: &ClusterConfig,
+    built_in: &Arc<dyn BuiltInComponents>,
     api: &Api,
     deployer: &Arc<DeployHandler<SshFleet>>,
     driver: &mut PeriodicDriver,
 ) -> anyhow::Result<()> {
     let monitor = CertificateMonitor {
-        manager: certificates::manager_for(config, cluster, &api.store)?,
+        manager: certificates::manager_for(config, cluster, &api.store, built_in)?,
         prober: Arc::clone(&deployer.reconciler.roller.fleet.prober),
         status_cache: api.status_cache.clone(),
         rolled: Arc::clone(&deployer.changed),
@@ -209,16 +217,6 @@ fn start_monitors(
         );
     }
     Ok(())
-}
-
-/// The authorities in `ca_file` count for gates, for ACME servers and for Git servers.
-fn prober(config: &Config) -> anyhow::Result<NetProber> {
-    let prober = NetProber::of_worker(config.ca_file.as_deref(), &config.state)?;
-    if let Some(file) = &config.ca_file {
-        acme::trust_also(file);
-        git::trust_also(file);
-    }
-    Ok(prober)
 }
 
 async fn end(task: impl Future<Output = ()>) -> anyhow::Result<()> {
@@ -288,7 +286,7 @@ async fn listen(
     let hooks = hooks.map(|hook| webhooks::build_webhooks(config, hook, api));
     let commands = webhooks::commands(config, api);
     let proxy = config.page.as_ref().map(|page| page.value.clone());
-    let router = server::router_behind(proxy, Arc::clone(api), commands, hooks, challenges.clone());
+    let router = server::router(proxy, Arc::clone(api), commands, hooks, challenges.clone());
     let router = router.layer(Extension(sources.clone()));
     let stop = stop.clone();
     Ok(Some(async move {
@@ -321,11 +319,12 @@ async fn serve_acme_challenges(
 fn deployer(
     config: &Config,
     cluster: &ClusterConfig,
+    built_in: &Arc<dyn BuiltInComponents>,
     api: &Api,
     prober: &Arc<NetProber>,
     stop: &CancellationToken,
 ) -> anyhow::Result<DeployHandler<SshFleet>> {
-    let manager = certificates::manager_for(config, cluster, &api.store)?;
+    let manager = certificates::manager_for(config, cluster, &api.store, built_in)?;
     let review = pull_requests::review(config, cluster, &manager.source, &api.store)?;
     let deploy = Reconciler {
         cluster: cluster.name.clone(),
@@ -338,6 +337,7 @@ fn deployer(
             render_guard: Some(RenderGuard::of_this_program()),
         },
         order_journal: manager.journal,
+        release_query: Default::default(),
         review_gate: review,
         sharing: SharedRolls::new(if api.queue.is_shared() {
             RollMode::EachTurn

@@ -58,13 +58,9 @@ impl PeriodicTask for TrafficMonitor {
         }
         let mut before = self.view.watch.clone();
         let reconciler = &self.deployer.reconciler;
-        let (_, details) = reconciler
-            .roller
-            .live
-            .surveys()
-            .with_details(&reconciler.cluster);
+        let survey = reconciler.roller.live.surveys().get(&reconciler.cluster);
         let nodes = self.connections.borrow().upgrade();
-        let Some((health, nodes)) = details.health.zip(nodes) else {
+        let Some((health, nodes)) = survey.health.zip(nodes) else {
             return Ok(START_INTERVAL);
         };
         let now = now.as_second();
@@ -82,6 +78,10 @@ impl PeriodicTask for TrafficMonitor {
         Ok(self
             .longest_interval
             .min(Duration::from_secs(seconds.into())))
+    }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
     }
 }
 
@@ -116,9 +116,7 @@ impl TrafficMonitor {
         self.view.watch = watch;
         let view = Arc::new(self.view.clone());
         let surveys = reconciler.roller.live.surveys();
-        surveys.change_with_details(&reconciler.cluster, |_, details| {
-            details.traffic = Some(view)
-        });
+        surveys.change(&reconciler.cluster, |survey| survey.traffic = Some(view));
     }
 
     /// Stores the requests up to `now`. Returns the sites with failures among them.

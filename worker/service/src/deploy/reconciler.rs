@@ -44,6 +44,9 @@ pub struct Reconciler<F> {
     pub review_gate: Option<ReviewGate>,
     pub sharing: SharedRolls,
     pub roller: Roller<F>,
+    /// Held while the nodes' record of releases is read or written: several tasks notice the same
+    /// report, and one query of the cluster serves them all.
+    pub release_query: tokio::sync::Mutex<()>,
 }
 
 impl<F: Fleet> Reconciler<F> {
@@ -88,6 +91,7 @@ impl<F: Fleet> Reconciler<F> {
             pipeline: &self.pipeline,
             fleet: &self.roller.fleet,
             surveys: self.roller.live.surveys(),
+            query: &self.release_query,
         }
     }
 

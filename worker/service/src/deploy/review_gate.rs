@@ -296,7 +296,8 @@ impl<N: NodeReader> PlanContext<'_, N> {
             .rolled_snapshot(&old.commit)
             .await
             .ok()?;
-        let update = assemble::built_in_update(&before, &self.prepared.snapshot).await?;
+        let (source, after) = (&self.pipeline.source, &self.prepared.snapshot);
+        let update = source.built_in_update(&before, after).await?;
         let alone = &*self.pipeline.rendered(update.alone.clone()).await?;
         let new = &*self.rendered.bundle;
         update.fold(preview, UpdateBundles { old, alone, new });

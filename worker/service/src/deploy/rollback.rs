@@ -44,7 +44,7 @@ struct ShownRollback<'a> {
 impl ShownRollback<'_> {
     fn show(&self, turn: Option<RollbackTurn>) {
         self.surveys
-            .change_with_details(self.cluster, |_, details| details.rollback = turn);
+            .change(self.cluster, |survey| survey.rollback = turn);
     }
 }
 

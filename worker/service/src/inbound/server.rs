@@ -17,17 +17,8 @@ use crate::http01_tokens::Http01Tokens;
 use crate::web::api::{self, Api};
 use crate::web::{certificates, metrics, previews, summary};
 
+/// `proxy` may name who reads the page.
 pub fn router(
-    api: Arc<Api>,
-    commands: Arc<CommandApi>,
-    hooks: Option<Hooks>,
-    challenges: Http01Tokens,
-) -> Router {
-    router_behind(None, api, commands, hooks, challenges)
-}
-
-/// The same, with a proxy that may name who reads the page.
-pub fn router_behind(
     proxy: Option<PageConfig>,
     api: Arc<Api>,
     commands: Arc<CommandApi>,

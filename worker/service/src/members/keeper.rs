@@ -121,30 +121,6 @@ async fn watched<N: NodeWriter, P: Prober>(
     failing.into_iter().map(|(_, watched)| watched).collect()
 }
 
-/// As `standings_with`, where it is not known who is wanted: it names no next step of a member.
-pub async fn standings<N: NodeWriter, P: Prober>(
-    probes: &Probes<'_, N, P>,
-    machines: &Machines,
-    observed: &mut Observed,
-) -> Vec<Standing> {
-    standings_with(probes, (machines, None), observed).await
-}
-
-/// How the components stand, by one look that changes nothing.
-pub async fn standings_with<N: NodeWriter, P: Prober>(
-    probes: &Probes<'_, N, P>,
-    (machines, wanted): (&Machines, Option<&Wanted>),
-    observed: &mut Observed,
-) -> Vec<Standing> {
-    let (mut standings, _) = membership(probes.nodes, machines, wanted, observed).await;
-    let all = looks((machines, observed), wanted);
-    for (standing, look) in standings.iter_mut().zip(&all) {
-        standing.watched = look.standing(true, &[]).watched;
-        standing.watched.extend(watched(probes, look).await);
-    }
-    standings
-}
-
 /// The standings without `watch`, and each component's `prompt_choice`.
 pub(crate) async fn membership<N: NodeWriter>(
     nodes: &N,

@@ -15,7 +15,7 @@ mod steps;
 pub(crate) use calm::Calm;
 pub use jobs::write_notes;
 pub(crate) use keeper::membership;
-pub use keeper::{Keeper, Round, Wanted, standings, standings_with};
+pub use keeper::{Keeper, Round, Wanted};
 pub use listener::Listener;
 pub(crate) use listener::StepHost;
 pub use memory::Memory;

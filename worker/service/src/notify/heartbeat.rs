@@ -93,6 +93,10 @@ impl PeriodicTask for HeartbeatTask {
         }
         Ok(next - Instant::now())
     }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
+    }
 }
 
 /// A monitor with the same interval raises the alarm for a call that is a second late.

@@ -112,6 +112,10 @@ impl PeriodicTask for Notifier {
         result.context("cannot check what needs a notification")?;
         Ok(POLL)
     }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
+    }
 }
 
 impl Notifier {
@@ -296,7 +300,7 @@ impl Notifier {
         alerts: &mut Alerts,
     ) -> Option<Announcement> {
         let (cluster, worker) = (&known.cluster, self.situation(known));
-        let facts = known.details.health.as_ref().map(|health| &health.facts);
+        let facts = known.survey.health.as_ref().map(|health| &health.facts);
         if let Some(node) = facts.and_then(|facts| facts.node_with_boot_id(&self.boot_id)) {
             self.own_nodes.insert(cluster.clone(), node.clone());
         }
@@ -412,6 +416,6 @@ fn is_premature(known: &KnownCluster, announced: &AnnouncedState) -> bool {
         .latest
         .as_ref()
         .filter(|report| Some(report.id) == known.stored_last && report.id > announced.report);
-    last.is_some_and(|report| known.details.progress.is_unsettled(report))
+    last.is_some_and(|report| known.survey.progress.is_unsettled(report))
         && (is_deploying(known) || !announced.has_failed_roll())
 }

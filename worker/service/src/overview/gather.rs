@@ -27,7 +27,7 @@ impl ClusterOverview {
 
     pub(crate) fn new(mut known: KnownCluster) -> Self {
         known.finish_rollback();
-        let tracker = known.details.health.as_ref().map(|health| &health.tracker);
+        let tracker = known.survey.health.as_ref().map(|health| &health.tracker);
         let unanswered = known.check_that_missed_nodes();
         let (unreachable, unhealthy): (Vec<_>, Vec<_>) = tracker
             .into_iter()
@@ -61,14 +61,14 @@ impl Public for ClusterOverview {
         let mut overview = self.clone();
         let known = &mut overview.known;
         known.rolling = known.rolling.as_ref().map(|it| Arc::new(it.public()));
-        known.details.applications = Arc::new(known.details.applications.public());
+        known.survey.applications = Arc::new(known.survey.applications.public());
         overview
     }
 }
 
 /// The tracker does not know the alerts from before the worker's start, which often was a reboot.
 fn recoveries(known: &KnownCluster) -> BTreeMap<AlertKey, String> {
-    let Some(health) = &known.details.health else {
+    let Some(health) = &known.survey.health else {
         return BTreeMap::new();
     };
     let (observed, mut recoveries) = (&health.facts.observed, health.tracker.recoveries.clone());
@@ -101,7 +101,7 @@ fn unknown(known: &KnownCluster) -> BTreeSet<AlertKind> {
             unknown.insert(AlertKind::BrokerAway);
         }
     }
-    if known.details.repository == RepositoryState::Unpolled {
+    if known.survey.repository == RepositoryState::Unpolled {
         unknown.insert(AlertKind::RepositoryAway);
     }
     unknown

@@ -100,7 +100,7 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
                 .extend(deployment::activity(known).filter(|_| trace.awaited.is_none()));
             (mark, message)
         }
-        (None, None) => match (&known.details.rollback, lost) {
+        (None, None) => match (&known.survey.rollback, lost) {
             (Some(turn), _) => (StateMark::Busy, taking_back(turn)),
             (None, Some(lost)) => {
                 let mut message = lost.diagnosis.pending().message;
@@ -124,7 +124,7 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
 /// and a later rollback come before it.
 fn lost_node<'a>(known: &'a KnownCluster, worst: Option<&Alert>) -> Option<&'a TrackedAlert> {
     let is_current = !known.is_busy() && known.fresh_nodes().is_some();
-    let health = known.details.health.as_ref().filter(|_| is_current)?;
+    let health = known.survey.health.as_ref().filter(|_| is_current)?;
     let tracked = health.tracker.alerts.values();
     let lost = tracked
         .filter(|it| it.is_present && it.diagnosis.alert.key.kind == AlertKind::NodeAway)
@@ -200,7 +200,7 @@ fn taking_back(turn: &RollbackTurn) -> Message {
 /// Puts the last health check before what the nodes run, unless that needs attention itself.
 fn with_health(known: &KnownCluster, (mark, rolled): (StateMark, Message)) -> (StateMark, Message) {
     let Some(health) = known
-        .details
+        .survey
         .health
         .as_ref()
         .filter(|_| known.fresh_nodes().is_some())

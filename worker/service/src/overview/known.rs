@@ -21,7 +21,6 @@ use super::latest::went_back;
 use super::paths;
 use crate::certificates::CertificateStatus;
 use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey};
-use crate::roll::survey_details::SurveyDetails;
 use crate::roll::trace::RollTrace;
 use crate::worker_state::Api;
 
@@ -41,7 +40,6 @@ pub struct KnownCluster {
     /// The id of the report that was stored last.
     pub stored_last: Option<i64>,
     pub survey: ClusterSurvey,
-    pub(crate) details: SurveyDetails,
     pub rolling: Option<Arc<RollTrace>>,
     pub certificates: Option<CertificateStatus>,
 }
@@ -74,7 +72,7 @@ impl KnownCluster {
             store.cluster(cluster).await?,
             store.report_stored_last(cluster).await?,
         );
-        let (survey, details) = api.live.surveys().with_details(cluster);
+        let survey = api.live.surveys().get(cluster);
         Ok(Self {
             cluster: cluster.clone(),
             refused_rollback: refused_rollback
@@ -84,7 +82,6 @@ impl KnownCluster {
             latest,
             stored_last,
             survey,
-            details,
             rolling,
             certificates: api.status_cache.get(cluster),
         })
@@ -120,7 +117,7 @@ impl KnownCluster {
 
     /// A roll or a rollback is under way at this worker.
     pub(crate) fn is_busy(&self) -> bool {
-        self.rolling.is_some() || self.details.rollback.is_some()
+        self.rolling.is_some() || self.survey.rollback.is_some()
     }
 
     pub fn nodes(&self) -> Option<&NodeSurvey> {
@@ -134,7 +131,7 @@ impl KnownCluster {
 
     /// The start of the last health check, if a node did not answer it.
     pub(super) fn check_that_missed_nodes(&self) -> Option<Timestamp> {
-        let (health, survey) = (self.details.health.as_ref()?, self.nodes()?);
+        let (health, survey) = (self.survey.health.as_ref()?, self.nodes()?);
         health.facts.misses_nodes().then_some(survey.at)
     }
 

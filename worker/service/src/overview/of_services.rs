@@ -29,7 +29,7 @@ pub(super) fn alerts(known: &KnownCluster, causes: &[Alert]) -> Vec<Alert> {
     all.extend(certificates.filter_map(|view| certificate(known, view, causes)));
     all.extend(broker(known));
     all.extend(repository(known));
-    all.extend(known.details.follow_alerts.values().cloned());
+    all.extend(known.survey.follow_alerts.values().cloned());
     let dead = known.survey.dead.as_deref().filter(|dead| !dead.is_empty());
     all.extend(dead.map(|dead| Alert {
         parts: dead.iter().map(|event| event.id.clone()).collect(),
@@ -106,7 +106,7 @@ fn repository(known: &KnownCluster) -> Option<Alert> {
         since,
         last,
         polls,
-    } = &known.details.repository
+    } = &known.survey.repository
     else {
         return None;
     };

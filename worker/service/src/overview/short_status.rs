@@ -38,7 +38,7 @@ impl ShortStatus {
         let awaits_check = first.alert.is_none()
             && !known.is_busy()
             && is_deploying(known)
-            && !known.details.progress.has_step;
+            && !known.survey.progress.has_step;
         let is_quiet = awaits_check || matches!(first.mark, StateMark::Ok | StateMark::Wait);
         if is_quiet && tables.is_none() && known.record.rolled.is_some() {
             return None;
@@ -65,12 +65,12 @@ impl ShortStatus {
             .filter(|alert| Some(*alert) != first.alert);
         let mut blocks = vec![layout.message(&message)];
         blocks.extend(listed(&Vec::from_iter(others), layout));
-        let waits = known.details.follow_waits.values();
+        let waits = known.survey.follow_waits.values();
         let waits: String = waits.map(|wait| layout.paragraph(wait)).collect();
         blocks.extend(Some(waits).filter(|lines| !lines.is_empty()));
         blocks.extend(tables.map(|tables| tables.short(layout)));
         let risks = known
-            .details
+            .survey
             .single_points
             .as_ref()
             .map(|line| layout.paragraph(line));
@@ -83,7 +83,7 @@ impl ShortStatus {
 }
 
 fn current_health(known: &KnownCluster) -> Option<&HealthSnapshot> {
-    let health = known.details.health.as_deref()?;
+    let health = known.survey.health.as_deref()?;
     let is_outdated =
         known.is_busy() || known.fresh_nodes().is_none() || health.is_stale(&known.now);
     (!is_outdated).then_some(health)
@@ -95,9 +95,9 @@ fn tables(known: &KnownCluster) -> Option<StatusTables<'_>> {
         nodes: &known.nodes()?.facts,
         health: &health.facts,
         grid: &health.grid,
-        applications: &known.details.applications,
+        applications: &known.survey.applications,
         remarks: known
-            .details
+            .survey
             .code
             .iter()
             .take(MOST_LISTED)
@@ -116,7 +116,7 @@ fn verdict(overview: &ClusterOverview, mark: StateMark) -> StatusVerdict {
         return StatusVerdict::Stuck;
     }
     let mut faults = known
-        .details
+        .survey
         .health
         .iter()
         .flat_map(|health| health.tracker.alerts.values());
@@ -134,7 +134,7 @@ fn verdict(overview: &ClusterOverview, mark: StateMark) -> StatusVerdict {
 
 /// Only the sites are probed during a roll, and no alert opens.
 fn down_in_roll(known: &KnownCluster) -> Option<Text> {
-    let health = known.details.health.as_ref().filter(|_| known.is_busy())?;
+    let health = known.survey.health.as_ref().filter(|_| known.is_busy())?;
     let sites = health.facts.sites.iter();
     let down =
         sites.filter(|site| site.state == HealthState::Down && !health.tracker.is_deploying(site));

@@ -34,7 +34,7 @@ use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
 use crate::overview::pushed_keys;
 use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
-use crate::roll::survey_details::{HealthSnapshot, RollbackTurn, SurveyDetails};
+use crate::roll::survey_details::{HealthSnapshot, RollbackTurn};
 
 fn vps1() -> NodeName {
     "vps1".parse().unwrap()
@@ -129,11 +129,8 @@ fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
         stored_last: Some(1),
         survey: ClusterSurvey {
             nodes: Some(Arc::new(nodes)),
-            ..ClusterSurvey::default()
-        },
-        details: SurveyDetails {
             health,
-            ..SurveyDetails::default()
+            ..ClusterSurvey::default()
         },
         rolling: None,
         certificates: None,
@@ -179,7 +176,7 @@ fn what_got_no_answer_has_the_time_of_its_attempt() {
     let mut known = known(&[(SurveyFault::Away(vps1()), 10, 3)]);
     let (cache, now) = (SurveyCache::default(), known.now.timestamp());
     cache.put_poll(&known.cluster, Some("timed out".to_owned()), now);
-    known.details.repository = cache.with_details(&known.cluster).1.repository;
+    known.survey.repository = cache.get(&known.cluster).repository;
     known.survey.broker_away = Some(now);
     let alerts = ClusterOverview::new(known).alerts.open;
     let times = alerts.iter().map(|alert| alert.unanswered);
@@ -189,7 +186,7 @@ fn what_got_no_answer_has_the_time_of_its_attempt() {
 #[test]
 fn nothing_of_an_unreachable_node_is_shown_as_healthy() {
     let health = known(&[(SurveyFault::Away(vps1()), 10, 3)])
-        .details
+        .survey
         .health
         .unwrap();
     let cells = health
@@ -299,7 +296,11 @@ fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
     let (cache, now) = (SurveyCache::default(), known.now.timestamp());
     let mut after = |seconds, why: Option<&str>| {
         cache.put_poll(&known.cluster, why.map(str::to_owned), now);
-        known.details = cache.with_details(&known.cluster).1;
+        let nodes = known.survey.nodes.take();
+        known.survey = ClusterSurvey {
+            nodes,
+            ..cache.get(&known.cluster)
+        };
         known.survey.broker_away = Some(now - SignedDuration::from_secs(seconds));
         needs(known.clone())
     };
@@ -314,7 +315,7 @@ fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
 fn the_headline_names_the_application_that_is_being_released() {
     let (mut known, commit) = (known(&[]), "c".repeat(40));
     (known.record.seen, known.record.rolled) = (Some(commit.clone()), Some("b".repeat(40)));
-    let progress = Arc::make_mut(&mut known.details.progress);
+    let progress = Arc::make_mut(&mut known.survey.progress);
     (progress.has_event, progress.applications) = (true, (commit, vec!["shop".to_owned()]));
     assert_eq!(
         headline(&ClusterOverview::new(known))
@@ -328,7 +329,7 @@ fn the_headline_names_the_application_that_is_being_released() {
 #[test]
 fn a_rollback_under_way_comes_before_what_it_may_mend() {
     let mut known = refused(known(&[]), plan::FROZEN, "push");
-    known.details.rollback = Some(RollbackTurn {
+    known.survey.rollback = Some(RollbackTurn {
         commit: "b".repeat(40),
         node: vps1(),
         back: Vec::new(),
@@ -387,7 +388,7 @@ fn checked_ago(seconds: i64) -> KnownCluster {
     let release = fixtures::release("vps1", "a", &[], Vec::new(), Vec::new());
     let state = NodeObservation::State(Box::new(fixtures::state(Some(&release))));
     survey.facts.observed.nodes.insert(vps1(), state);
-    known.details.health = Some(checked(&survey.facts, 1));
+    known.survey.health = Some(checked(&survey.facts, 1));
     known.now += SignedDuration::from_secs(seconds);
     known
 }
@@ -399,7 +400,7 @@ fn status_gives_the_age_of_a_check_and_never_relies_on_an_outdated_one() {
     assert_eq!(status.verdict, StatusVerdict::Fine);
     let (mut rolled_since, mut restarted) = (checked_ago(1), checked_ago(1));
     rolled_since.stored_last = Some(2);
-    (restarted.details.health, restarted.survey.nodes) = (None, None);
+    (restarted.survey.health, restarted.survey.nodes) = (None, None);
     for known in [checked_ago(300), checked_ago(-300), rolled_since, restarted] {
         assert_eq!(short(known).map(|status| status.text), None);
     }
@@ -423,7 +424,7 @@ fn status_fails_for_a_fault_before_its_alert_opens() {
 fn single_points_add_a_line_and_change_no_verdict() {
     let mut known = checked_ago(40);
     let before = short(known.clone()).unwrap().text;
-    known.details.single_points = Some(Arc::new("One node.".into()));
+    known.survey.single_points = Some(Arc::new("One node.".into()));
     let status = short(known).unwrap();
     assert_eq!(status.text, before.replace("Checked", "One node.\nChecked"));
     assert_eq!(status.verdict, StatusVerdict::Fine);
@@ -474,7 +475,7 @@ fn a_worker_that_has_restarted_knows_that_a_node_is_back() {
     let mut facts = known.nodes().unwrap().facts.clone();
     let state = NodeObservation::State(Box::new(fixtures::state(None)));
     facts.observed.nodes.insert(vps1(), state);
-    known.details.health = Some(checked(&facts, 1));
+    known.survey.health = Some(checked(&facts, 1));
     assert_eq!(recovery(&known).unwrap(), "vps1 is reachable again.");
 }
 

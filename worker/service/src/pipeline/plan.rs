@@ -31,17 +31,6 @@ pub fn make(
     prepared: &PreparedCommit,
     rendered: &RenderedCommit,
     options: &PlanOptions,
-    base: impl FnOnce(&str) -> Option<Inventory>,
-) -> Plan {
-    let context = PlanningContext::new(&rendered.model, Some(&rendered.components));
-    make_with(observed, prepared, rendered, options, &context, base)
-}
-
-pub fn make_with(
-    observed: &Observed,
-    prepared: &PreparedCommit,
-    rendered: &RenderedCommit,
-    options: &PlanOptions,
     context: &PlanningContext,
     base: impl FnOnce(&str) -> Option<Inventory>,
 ) -> Plan {

@@ -50,21 +50,6 @@ impl RenderGuard {
         Self { program }
     }
 
-    /// Returns a finding if rendering exceeds the limits. It names the template, or else the
-    /// component. Blocks.
-    pub fn check_limits(
-        &self,
-        snapshot: &Snapshot,
-        directories: &Directories,
-    ) -> anyhow::Result<Option<Finding>> {
-        let (snapshot, cache) = (Arc::new(snapshot.clone()), PipelineCache::default());
-        let prepared = render_tried(snapshot, directories, &cache, Some(self))?;
-        Ok(prepared
-            .findings
-            .into_iter()
-            .find(|finding| finding.code == ENDLESS))
-    }
-
     /// Finds what exceeded the limits, by rendering parts alone.
     fn blame(&self, inputs: Inputs<'_>, signal: i32) -> anyhow::Result<Finding> {
         let snapshot = inputs.snapshot;
@@ -234,7 +219,7 @@ pub fn render_tried(
 }
 
 /// Runs in the limited process, and responds on standard output. The secrets arrive in `input`.
-pub fn render(input: impl Read, _: &Directories) -> anyhow::Result<()> {
+pub fn render(input: impl Read) -> anyhow::Result<()> {
     Ok(render_protocol::serve(input, io::stdout().lock())?)
 }
 

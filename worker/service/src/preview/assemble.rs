@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use windlass_adapters::git::built_in;
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::{Inventory, Plan, harm};
 use windlass_model::codes::git as codes;
@@ -12,7 +11,6 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::release::Bundle;
 use windlass_model::snapshot::Snapshot;
-use windlass_report::preview::built_in::BuiltInUpdate;
 use windlass_report::preview::{Against, Preview, RenderedFinding, Roll, Verdict};
 use windlass_report::report::diff::{self, FileDiff, Fingerprints};
 
@@ -68,12 +66,6 @@ pub(super) fn against_base(base: Option<&Bundle>, head: &Bundle, key: &[u8]) -> 
         (node.clone(), files)
     });
     diffs.filter(|(_, files)| !files.is_empty()).collect_map()
-}
-
-pub(crate) async fn built_in_update(old: &Snapshot, new: &Snapshot) -> Option<BuiltInUpdate> {
-    let [old, new] = [old, new].map(Snapshot::clone);
-    let comparing = tokio::task::spawn_blocking(move || built_in::update_between(&old, &new));
-    comparing.await.ok()?
 }
 
 /// Whether every node of the plan reported its state.

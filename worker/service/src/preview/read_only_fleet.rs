@@ -42,6 +42,10 @@ impl<N: NodeReader> NodeReader for ReadOnly<N> {
         self.0.status(node).await
     }
 
+    async fn glance(&self, node: &NodeName) -> Result<NodeState, NodeError> {
+        self.0.glance(node).await
+    }
+
     async fn read_files(
         &self,
         node: &NodeName,

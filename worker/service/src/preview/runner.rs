@@ -272,7 +272,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         head: RenderedHead<'_>,
     ) -> Option<()> {
         let old = live.bundle.as_ref().filter(|_| live.broken.is_none())?;
-        let update = assemble::built_in_update(&live.snapshot, head.snapshot).await?;
+        let update = self.source.built_in_update(&live.snapshot, head.snapshot);
+        let update = update.await?;
         let begun = self.renderer.start().await.ok()?;
         let rendered = self.renderer.render(begun, &update.alone, &live.stand_ins);
         let alone = &rendered.await.ok()?.bundle?;

@@ -2,21 +2,30 @@
 //! starts asks again, and nothing is decided by it.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
+use windlass_adapters::store::reports::Report;
 use windlass_engine::members::Standing;
+use windlass_engine::releases::AppChange;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ClusterName, ComponentName, NodeName};
 use windlass_model::model::Model;
+use windlass_model::model::names::Label;
 use windlass_model::release::OfferedPort;
+use windlass_report::report::alert::Alert;
+use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::drift::HandChange;
-use windlass_report::report::message::Step;
+use windlass_report::report::message::{Step, Text};
 use windlass_report::report::status::ClusterFacts;
 
+use super::application_log::LogReader;
 use super::progress::DeployProgress;
-use super::survey_details::{RepositoryState, SurveyDetails};
+use super::survey_details::{
+    HealthSnapshot, NodeSystem, RepositoryState, RollbackTurn, SiteLookup,
+};
+use crate::traffic::TrafficView;
 
 /// So many surveys in a row must find a fault before it counts: one may be chance.
 pub(crate) const SURE_AFTER: u32 = 3;
@@ -36,6 +45,26 @@ pub struct ClusterSurvey {
     pub credits: Arc<BTreeMap<String, CommitCredit>>,
     /// What the components of the surveyed commit listen on.
     pub ports: Arc<Vec<OfferedPort>>,
+    pub(crate) health: Option<Arc<HealthSnapshot>>,
+    /// The connections of the health monitor, which closes them when it stops.
+    pub(crate) logs: Option<Weak<dyn LogReader>>,
+    pub(crate) traffic: Option<Arc<TrafficView>>,
+    pub(crate) progress: Arc<DeployProgress>,
+    pub(crate) repository: RepositoryState,
+    pub(crate) follow_alerts: Arc<BTreeMap<String, Alert>>,
+    /// What each followed source waits for, while that needs nobody.
+    pub(crate) follow_waits: Arc<BTreeMap<String, Text>>,
+    pub(crate) systems: Arc<BTreeMap<NodeName, NodeSystem>>,
+    pub(crate) applications: Arc<ApplicationTable>,
+    /// The commit that each application runs.
+    pub(crate) code: Arc<BTreeMap<String, Text>>,
+    /// What depends on one node in the commit that is rolled out.
+    pub(crate) single_points: Option<Arc<Text>>,
+    /// Each failed release that later rolls leave out, with its report if this worker has that.
+    pub(crate) left_out: Arc<Vec<(AppChange, Option<Report>)>>,
+    pub(crate) rollback: Option<RollbackTurn>,
+    /// By site; without those that were not looked up, or got no answer.
+    pub(crate) dns: Arc<BTreeMap<Label, SiteLookup>>,
 }
 
 #[derive(Debug, Clone)]
@@ -116,30 +145,22 @@ impl Lasting {
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct SurveyCache(Arc<Mutex<BTreeMap<ClusterName, (ClusterSurvey, SurveyDetails)>>>);
+pub struct SurveyCache(Arc<Mutex<BTreeMap<ClusterName, ClusterSurvey>>>);
 
 impl SurveyCache {
     pub fn get(&self, cluster: &ClusterName) -> ClusterSurvey {
-        self.with_details(cluster).0
+        self.0.lock().get(cluster).cloned().unwrap_or_default()
     }
 
     pub fn change(&self, cluster: &ClusterName, change: impl FnOnce(&mut ClusterSurvey)) {
-        self.change_with_details(cluster, |survey, _| change(survey));
-    }
-
-    pub(crate) fn change_with_details(
-        &self,
-        cluster: &ClusterName,
-        change: impl FnOnce(&mut ClusterSurvey, &mut SurveyDetails),
-    ) {
         let mut all = self.0.lock();
-        let (survey, details) = all.entry(cluster.clone()).or_default();
-        change(survey, details);
+        let survey = all.entry(cluster.clone()).or_default();
+        change(survey);
         survey.version += 1;
     }
 
     pub(crate) fn progress(&self, cluster: &ClusterName) -> Arc<DeployProgress> {
-        self.with_details(cluster).1.progress
+        self.get(cluster).progress
     }
 
     pub(crate) fn change_progress(
@@ -147,14 +168,14 @@ impl SurveyCache {
         cluster: &ClusterName,
         change: impl FnOnce(&mut DeployProgress),
     ) {
-        self.change_with_details(cluster, |_, details| {
-            change(Arc::make_mut(&mut details.progress))
+        self.change(cluster, |survey| {
+            change(Arc::make_mut(&mut survey.progress))
         });
     }
 
     /// After a poll of the branch that began at `began`. `away`: why the Git server did not answer.
     pub(crate) fn put_poll(&self, cluster: &ClusterName, away: Option<String>, began: Timestamp) {
-        let before = self.with_details(cluster).1.repository;
+        let before = self.get(cluster).repository;
         let (since, polls) = match &before {
             RepositoryState::Away { since, polls, .. } => (*since, polls.saturating_add(1)),
             RepositoryState::Unpolled | RepositoryState::Answers => (began, 1),
@@ -166,7 +187,7 @@ impl SurveyCache {
             polls,
         });
         if state != before {
-            self.change_with_details(cluster, |_, details| details.repository = state);
+            self.change(cluster, |survey| survey.repository = state);
         }
     }
 
@@ -200,9 +221,5 @@ impl SurveyCache {
                 standings: standings.to_vec(),
             }));
         });
-    }
-
-    pub fn with_details(&self, cluster: &ClusterName) -> (ClusterSurvey, SurveyDetails) {
-        self.0.lock().get(cluster).cloned().unwrap_or_default()
     }
 }

@@ -41,19 +41,13 @@ pub struct UnreportedRoll {
 pub trait Journal: Send + Sync {
     fn begin(&self, plan: &Plan) -> impl Future<Output = Result<RollId, JournalError>> + Send;
     /// Stores the plan again with its complete baseline, before the first node is touched.
-    #[doc(hidden)]
     fn update_plan(
         &self,
-        _: RollId,
-        _: &Plan,
-    ) -> impl Future<Output = Result<(), JournalError>> + Send {
-        std::future::ready(Ok(()))
-    }
+        roll: RollId,
+        plan: &Plan,
+    ) -> impl Future<Output = Result<(), JournalError>> + Send;
     /// No more entries fit, so the roll must end on this worker.
-    fn is_full(&self) -> bool {
-        false
-    }
-
+    fn is_full(&self) -> bool;
     fn append(
         &self,
         roll: RollId,
@@ -208,5 +202,9 @@ impl Journal for StoreJournal {
             with_entries(db, newest, [cluster])
         });
         rows.await?.map(parse).transpose()
+    }
+
+    fn is_full(&self) -> bool {
+        false
     }
 }

@@ -41,7 +41,7 @@ pub use driver::Driver;
 pub use error::RollError;
 pub use journal::{Journal, JournalError, OpenRoll, RollId, StoreJournal};
 pub use jumped_gates::Probes;
-pub use observer::{AwaitedGate, NoObserver, Observer};
+pub use observer::{AwaitedGate, Observer};
 pub use permit::RollPermit;
 pub use signals::RollSignals;
 pub use traffic_soak::traffic_gate;

@@ -20,19 +20,23 @@ pub trait Observer: Send + Sync {
     fn happened(&self, plan: &Plan, state: &RollState, entry: &JournalEntry);
     /// Called after probes: what a node's turn waits for. `None`: all gates hold, and must do so for a
     /// while.
-    fn waiting(&self, _node: &NodeName, _gate: Option<&AwaitedGate<'_>>) {}
+    fn waiting(&self, node: &NodeName, gate: Option<&AwaitedGate<'_>>);
     /// Called after probes: whether a gate has failed for so long that a newer commit should not
     /// wait for it.
-    fn stalls(&self, _stalls: bool) {}
+    fn stalls(&self, stalls: bool);
     /// Called for what the comparison of a node's turn reports without failing it.
-    #[doc(hidden)]
-    fn compared(&self, _node: &NodeName, _warning: &ComparisonWarning) {}
+    fn compared(&self, node: &NodeName, warning: &ComparisonWarning);
 }
 
 /// Ignores all events.
+#[cfg(test)]
 #[derive(Debug, Clone, Copy)]
-pub struct NoObserver;
+pub(super) struct NoObserver;
 
+#[cfg(test)]
 impl Observer for NoObserver {
     fn happened(&self, _: &Plan, _: &RollState, _: &JournalEntry) {}
+    fn waiting(&self, _: &NodeName, _: Option<&AwaitedGate<'_>>) {}
+    fn stalls(&self, _: bool) {}
+    fn compared(&self, _: &NodeName, _: &ComparisonWarning) {}
 }

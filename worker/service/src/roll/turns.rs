@@ -80,6 +80,11 @@ impl Journal for MessageJournal {
         Ok(RollId(0))
     }
 
+    /// The plan travels in the message, beside the entries.
+    async fn update_plan(&self, _: RollId, _: &Plan) -> Result<(), JournalError> {
+        Ok(())
+    }
+
     async fn append(&self, _: RollId, entry: &JournalEntry) -> Result<(), JournalError> {
         self.entries.lock().push(entry.clone());
         Ok(())

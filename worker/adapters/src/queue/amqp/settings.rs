@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use lapin::tcp::{OwnedIdentity, OwnedTLSConfig};
-use lapin::uri::{AMQPScheme, AMQPUri};
+use lapin::uri::AMQPUri;
 use lapin::{Connection, ConnectionProperties};
 
 use super::connection::OwnedConnection;
@@ -82,10 +82,6 @@ impl Settings {
         let first = self.turn.load(Ordering::Relaxed) % nodes.len();
         nodes.rotate_left(first);
         nodes
-    }
-
-    pub fn is_encrypted(&self) -> bool {
-        self.uri.scheme == AMQPScheme::AMQPS
     }
 
     pub fn user(&self) -> &str {
@@ -186,12 +182,14 @@ fn read(file: &Path) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
+    use lapin::uri::AMQPScheme;
+
     use super::*;
 
     #[test]
     fn the_password_is_never_shown() {
         let settings = Settings::new("amqps://me:sesame@broker.example.org/prod").unwrap();
-        assert!(settings.is_encrypted() && settings.user() == "me");
+        assert!(settings.uri.scheme == AMQPScheme::AMQPS && settings.user() == "me");
         for shown in [settings.address(), format!("{settings:?}")] {
             assert_eq!(shown, "amqps://broker.example.org:5671 (vhost prod)");
         }

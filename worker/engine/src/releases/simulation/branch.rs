@@ -93,4 +93,8 @@ impl BranchHistory for Branch {
     fn is_trusted(&self, _: &str) -> bool {
         true
     }
+
+    fn is_renewal(&self, _: &str) -> bool {
+        false
+    }
 }

@@ -192,6 +192,7 @@ impl AcmeFixture {
         AcmeCredentials {
             root: Some(self.pebble.root.clone()),
             machines: false,
+            ca_file: None,
             eab: None,
             zone_key: None,
             contact: vec!["hostmaster@example.org".to_owned()],

@@ -61,17 +61,17 @@ impl FollowContext {
     pub(super) fn show(&self, stack: &str, name: &str, obstacles: &FollowObstacles) {
         let (alert, wait) = (obstacles.alert(stack, name), obstacles.wait(stack));
         let surveys = self.deployer.reconciler.roller.live.surveys();
-        let shown = surveys.with_details(&self.cluster.name).1;
+        let shown = surveys.get(&self.cluster.name);
         if shown.follow_alerts.get(name) == alert.as_ref()
             && shown.follow_waits.get(name) == wait.as_ref()
         {
             return;
         }
-        surveys.change_with_details(&self.cluster.name, |_, details| {
-            let alerts = Arc::make_mut(&mut details.follow_alerts);
+        surveys.change(&self.cluster.name, |survey| {
+            let alerts = Arc::make_mut(&mut survey.follow_alerts);
             alerts.remove(name);
             alerts.extend(alert.map(|alert| (name.to_owned(), alert)));
-            let waits = Arc::make_mut(&mut details.follow_waits);
+            let waits = Arc::make_mut(&mut survey.follow_waits);
             waits.remove(name);
             waits.extend(wait.map(|wait| (name.to_owned(), wait)));
         });

@@ -60,7 +60,7 @@ async fn push(
     drop(tokio::fs::remove_dir_all(context.scratch()).await);
     fs::create_dir_all(context.scratch())?;
     let scratch = tempfile::tempdir_in(context.scratch())?;
-    let transport = access_to(&remote_of(&context.cluster.repository)).open()?;
+    let transport = access_to(&remote_of(&context.config, &context.cluster.repository)).open()?;
     let querying = move || (transport.settings_for_clone(), transport);
     // The settings name files that exist while the transport is open.
     let (settings, _transport) = tokio::task::spawn_blocking(querying).await?;

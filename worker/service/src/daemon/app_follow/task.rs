@@ -57,6 +57,10 @@ impl PeriodicTask for AppFollowTask {
         self.head = Some(head);
         Ok(INTERVAL)
     }
+
+    async fn woken(&mut self) {
+        std::future::pending::<()>().await;
+    }
 }
 
 impl AppFollowTask {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::{SignedDuration, Timestamp};
-use tokio::sync::{Mutex, OwnedMutexGuard};
+use tokio::sync::Mutex;
 use tokio::time::timeout;
 use windlass_adapters::ports::NodeWriter;
 use windlass_adapters::queue::{Event, EventKind};
@@ -37,22 +37,19 @@ const REPORTS: u32 = 200;
 const GRACE: Duration = Duration::from_secs(2);
 const RETRY: SignedDuration = SignedDuration::from_secs(20);
 
-/// Several tasks notice the same report, and one query of the cluster serves them all.
-static QUERYING: parking_lot::Mutex<BTreeMap<ClusterName, Arc<Mutex<()>>>> =
-    parking_lot::Mutex::new(BTreeMap::new());
-
 pub(crate) struct ReleaseTracker<'a, F> {
     pub(in crate::deploy) cluster: &'a ClusterName,
     pub(in crate::deploy) store: &'a Store,
     pub(in crate::deploy) pipeline: &'a Pipeline,
     pub(in crate::deploy) fleet: &'a F,
     pub(in crate::deploy) surveys: &'a SurveyCache,
+    pub(in crate::deploy) query: &'a Mutex<()>,
 }
 
 impl<F: Fleet> ReleaseTracker<'_, F> {
     /// The state for statuses. It is empty in a cluster that has never had an application.
     pub(crate) async fn current(&self) -> Result<ReleaseState> {
-        let _alone = self.alone().await;
+        let _alone = self.query.lock().await;
         let (last, mut seen) = (self.last_roll().await?, self.seen());
         let survey = self.surveys.get(self.cluster).nodes;
         let is_outdated = seen.is_outdated(&last, survey.as_deref());
@@ -71,7 +68,7 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
         report: &Report,
         event: &Event,
     ) -> Result<Option<Event>> {
-        let _alone = self.alone().await;
+        let _alone = self.query.lock().await;
         let last = self.last_roll().await?;
         let next = Box::pin(self.refresh(last, Some(report), true)).await?;
         self.show(&self.seen().state, true).await?;
@@ -81,11 +78,6 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
             _ => EventKind::Sweep,
         });
         Ok(kind.map(|kind| Event::new(kind, FOLLOW_UP, self.cluster, id())))
-    }
-
-    async fn alone(&self) -> OwnedMutexGuard<()> {
-        let lock = Arc::clone(QUERYING.lock().entry(self.cluster.clone()).or_default());
-        lock.lock_owned().await
     }
 
     pub(crate) fn seen(&self) -> SeenReleases {
@@ -183,7 +175,7 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
     /// Gives the cluster's status the releases that are left out, each with its report.
     async fn show(&self, state: &ReleaseState, has_new_report: bool) -> Result<()> {
         let failed = Vec::from_iter(state.left_out.iter().filter(|it| !it.is_untried()));
-        let before = self.surveys.with_details(self.cluster).1.left_out;
+        let before = self.surveys.get(self.cluster).left_out;
         let is_shown = before.iter().map(|(it, _)| it).eq(failed.iter().copied());
         if is_shown && (failed.is_empty() || !has_new_report) {
             return Ok(());
@@ -192,7 +184,7 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
         let with_report = |it: &AppChange| (it.clone(), report_of(it, &reports).cloned());
         let shown = Arc::new(Vec::from_iter(failed.into_iter().map(with_report)));
         self.surveys
-            .change_with_details(self.cluster, |_, details| details.left_out = shown);
+            .change(self.cluster, |survey| survey.left_out = shown);
         Ok(())
     }
 }

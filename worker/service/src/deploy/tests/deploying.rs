@@ -159,6 +159,7 @@ async fn a_commit_without_a_signature_that_counts_is_refused() {
         branch: "main".to_owned(),
         access: GitCredentials::Open,
         authorities: None,
+        extra_authorities: None,
         signers: Some("/dev/null".into()),
     };
     let mirror = world.dir.path().join("signed.git");

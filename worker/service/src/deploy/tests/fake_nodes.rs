@@ -2,21 +2,27 @@
 //! `slow` once the test says that the service has started.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
 use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use tokio::io::DuplexStream;
 use windlass_adapters::ports::{
     CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter, Prober,
 };
+use windlass_engine::members::Job;
 use windlass_engine::observed::{
-    Attempt, AttemptPhase, ComponentState, Found, HeldAddresses, NodeState,
+    Attempt, AttemptPhase, ComponentState, Found, HeldAddresses, NodeState, StateReply,
 };
 use windlass_engine::plan::Turn;
+use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
-use windlass_model::model::Model;
-use windlass_model::release::{Questions, Release, ReleaseMeta};
+use windlass_model::model::{JumpedAddress, Model};
+use windlass_model::release::{Questions, Release, ReleaseComponent, ReleaseMeta};
 use windlass_model::stored::{Extensible as _, Extension};
 
 use crate::deploy::fleet::Fleet;
@@ -261,6 +267,17 @@ impl NodeReader for Memory {
     async fn listening(&self, _: &NodeName) -> Result<BTreeSet<u16>, NodeError> {
         Ok(BTreeSet::new())
     }
+
+    async fn glance(&self, name: &NodeName) -> Result<NodeState, NodeError> {
+        self.status(name).await
+    }
+}
+
+fn no_members(node: &NodeName) -> NodeError {
+    NodeError::Unreachable {
+        node: node.clone(),
+        why: "these nodes have no members".to_owned(),
+    }
 }
 
 impl NodeWriter for Memory {
@@ -417,6 +434,34 @@ impl NodeWriter for Memory {
             (Some(i32::from(!good)), script.to_owned())
         })
     }
+
+    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
+        None
+    }
+
+    async fn log_in(&self, _: &NodeName) {}
+
+    async fn disconnect(&self, _: &NodeName) {}
+
+    async fn feed(&self, _: &NodeName, _: &str, _: &[&str], _: Option<File>) -> io::Result<String> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    async fn connect(&self, name: &NodeName, _: SocketAddr) -> Result<DuplexStream, String> {
+        Err(format!("{name} relays no connections"))
+    }
+
+    async fn member_state(
+        &self,
+        name: &NodeName,
+        _: &ReleaseComponent,
+    ) -> Result<StateReply, NodeError> {
+        Err(no_members(name))
+    }
+
+    async fn carry_out(&self, job: &Job, _: &[u8]) -> Result<Vec<u8>, NodeError> {
+        Err(no_members(&job.node))
+    }
 }
 
 impl Prober for Memory {
@@ -425,6 +470,18 @@ impl Prober for Memory {
             ok: true,
             seen: "fine".to_owned(),
         }
+    }
+
+    fn vantage(&self) -> Option<String> {
+        None
+    }
+
+    async fn observe(&self, _: &ProbeQuery, _: Duration) -> ProbeAnswer {
+        ProbeAnswer::NoRoute
+    }
+
+    async fn serial(&self, _: SocketAddr, _: &str) -> Option<u32> {
+        None
     }
 }
 

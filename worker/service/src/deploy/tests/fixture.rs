@@ -205,6 +205,7 @@ fn deploy(dir: &Path, url: &str, fleet: &Memory) -> Reconciler<Memory> {
         branch: "main".to_owned(),
         access: GitCredentials::Open,
         authorities: None,
+        extra_authorities: None,
         signers: None,
     };
     let store = Store::open(&dir.join("windlass.db")).unwrap();
@@ -213,6 +214,7 @@ fn deploy(dir: &Path, url: &str, fleet: &Memory) -> Reconciler<Memory> {
         order_journal: OrderJournal::new(store.clone(), cluster.clone()),
         cluster,
         store,
+        release_query: Default::default(),
         pipeline: Pipeline {
             source: GitSource::new(Mirror::new(dir.join("mirror.git"), remote, String::new())),
             materials: Directories::default(),

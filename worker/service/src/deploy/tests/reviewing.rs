@@ -114,6 +114,7 @@ impl ReviewFixture {
             branch: "main".to_owned(),
             access: GitCredentials::Open,
             authorities: None,
+            extra_authorities: None,
             signers: None,
         };
         let source = GitSource::new(Mirror::new(dir.join("look.git"), remote, String::new()));

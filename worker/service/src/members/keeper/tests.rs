@@ -4,16 +4,22 @@
 mod deferred;
 
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 
 use futures_util::future::BoxFuture;
+use tokio::io::DuplexStream;
 use tokio::sync::Notify;
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader};
 use windlass_engine::members::Job;
 use windlass_engine::observed::{Found, NodeState, StateReply};
 use windlass_engine::plan::Turn;
 use windlass_engine::plan::fixtures::{self, member, node};
+use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{Digest, NodePath};
+use windlass_model::model::JumpedAddress;
 use windlass_model::release::{Questions, Release, ReleaseComponent};
 use windlass_model::stored::ScriptView;
 
@@ -169,6 +175,18 @@ impl Prober for World {
     async fn probe(&self, _: &Gate) -> ProbeResult {
         unreachable!()
     }
+
+    fn vantage(&self) -> Option<String> {
+        None
+    }
+
+    async fn observe(&self, _: &ProbeQuery, _: Duration) -> ProbeAnswer {
+        ProbeAnswer::NoRoute
+    }
+
+    async fn serial(&self, _: SocketAddr, _: &str) -> Option<u32> {
+        None
+    }
 }
 
 impl NodeReader for World {
@@ -209,6 +227,10 @@ impl NodeReader for World {
 
     async fn listening(&self, _: &NodeName) -> Result<BTreeSet<u16>, NodeError> {
         unreachable!()
+    }
+
+    async fn glance(&self, name: &NodeName) -> Result<NodeState, NodeError> {
+        self.status(name).await
     }
 }
 
@@ -322,5 +344,21 @@ impl NodeWriter for World {
 
     async fn rollback(&self, _: &Fence, _: &str, _: &NodeName, _: &str) -> Result<(), NodeError> {
         unreachable!()
+    }
+
+    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
+        None
+    }
+
+    async fn log_in(&self, _: &NodeName) {}
+
+    async fn disconnect(&self, _: &NodeName) {}
+
+    async fn feed(&self, _: &NodeName, _: &str, _: &[&str], _: Option<File>) -> io::Result<String> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    async fn connect(&self, name: &NodeName, _: SocketAddr) -> Result<DuplexStream, String> {
+        Err(format!("{name} relays no connections"))
     }
 }

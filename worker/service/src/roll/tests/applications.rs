@@ -1,10 +1,13 @@
 //! Counts what a roll of an application leaves out, and what it keeps.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use windlass_adapters::ports::Prober;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::fixtures::{self, PlanFixture};
+use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::release::{Check, CheckOn, Release};
 use windlass_model::stored::Extensible as _;
@@ -12,8 +15,9 @@ use windlass_render::render::ApplicationFiles;
 
 use super::fixture::RollFixture;
 use super::fleet::Fleet;
+use crate::roll::Driver;
+use crate::roll::observer::NoObserver;
 use crate::roll::turns::MessageJournal;
-use crate::roll::{Driver, NoObserver};
 
 const NODES: [&str; 3] = ["a", "b", "c"];
 
@@ -28,6 +32,14 @@ impl Prober for SeeingProber {
 
     fn vantage(&self) -> Option<String> {
         Some("worker".to_owned())
+    }
+
+    async fn observe(&self, _: &ProbeQuery, _: Duration) -> ProbeAnswer {
+        ProbeAnswer::NoRoute
+    }
+
+    async fn serial(&self, _: SocketAddr, _: &str) -> Option<u32> {
+        None
     }
 }
 

@@ -21,10 +21,11 @@ use windlass_model::release::{Bundle, Command, Release, ReleaseComponent, Releas
 
 use super::fleet::Fleet;
 use super::probes::Probes;
+use crate::roll::observer::NoObserver;
 use crate::roll::turns::MessageJournal;
 use crate::roll::{
-    Driver, Journal, JournalError, NoObserver, OpenRoll, RollError, RollId, RollPermit,
-    RollSignals, StoreJournal,
+    Driver, Journal, JournalError, OpenRoll, RollError, RollId, RollPermit, RollSignals,
+    StoreJournal,
 };
 
 const NODES: [&str; 3] = ["a", "b", "c"];
@@ -163,6 +164,14 @@ impl Journal for Mortal {
     async fn forget(&self, roll: RollId) -> Result<(), JournalError> {
         self.live()?;
         self.inner.forget(roll).await
+    }
+
+    async fn update_plan(&self, roll: RollId, plan: &Plan) -> Result<(), JournalError> {
+        self.live()?;
+        self.inner.update_plan(roll, plan).await
+    }
+    fn is_full(&self) -> bool {
+        self.inner.is_full()
     }
 }
 

@@ -3,15 +3,21 @@
 //! by the number of the call.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 
 use parking_lot::{Mutex, MutexGuard};
+use tokio::io::DuplexStream;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter};
-use windlass_engine::observed::{Attempt, AttemptPhase, DueMark, Found, NodeState};
+use windlass_engine::members::Job;
+use windlass_engine::observed::{Attempt, AttemptPhase, DueMark, Found, NodeState, StateReply};
 use windlass_engine::plan::{ApplicationRoll, Turn};
-use windlass_model::ids::{NodeName, NodePath};
-use windlass_model::release::{Questions, Release};
+use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
+use windlass_model::model::JumpedAddress;
+use windlass_model::release::{Questions, Release, ReleaseComponent};
 
 use super::node::{Fault, Node, failed, fenced, mine, refused, unreachable};
 use crate::roll::outage_watch::UPTIME;
@@ -242,6 +248,10 @@ impl NodeReader for Fleet {
     async fn listening(&self, _: &NodeName) -> Result<BTreeSet<u16>, NodeError> {
         Ok(BTreeSet::new())
     }
+
+    async fn glance(&self, name: &NodeName) -> Result<NodeState, NodeError> {
+        self.status(name).await
+    }
 }
 
 impl NodeWriter for Fleet {
@@ -426,5 +436,42 @@ impl NodeWriter for Fleet {
         let seconds: u32 = seconds.parse().unwrap();
         sleep(Duration::from_secs(seconds.min(limit).into())).await;
         Ok(((seconds < limit).then_some(1), String::new()))
+    }
+
+    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
+        None
+    }
+
+    async fn log_in(&self, _: &NodeName) {}
+
+    async fn disconnect(&self, _: &NodeName) {}
+
+    async fn feed(&self, _: &NodeName, _: &str, _: &[&str], _: Option<File>) -> io::Result<String> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    async fn connect(&self, name: &NodeName, _: SocketAddr) -> Result<DuplexStream, String> {
+        Err(format!("{name} relays no connections"))
+    }
+
+    async fn member_state(
+        &self,
+        name: &NodeName,
+        _: &ReleaseComponent,
+    ) -> Result<StateReply, NodeError> {
+        Err(unreachable(name))
+    }
+
+    async fn write_note(
+        &self,
+        name: &NodeName,
+        _: &ComponentName,
+        _: (Option<Digest>, &[u8]),
+    ) -> Result<(), NodeError> {
+        Err(unreachable(name))
+    }
+
+    async fn carry_out(&self, job: &Job, _: &[u8]) -> Result<Vec<u8>, NodeError> {
+        Err(unreachable(&job.node))
     }
 }

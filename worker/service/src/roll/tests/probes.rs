@@ -1,7 +1,10 @@
 //! Gates of simulated nodes.
 
+use std::net::SocketAddr;
+
 use tokio::time::{Duration, sleep};
 use windlass_adapters::ports::Prober;
+use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 
@@ -30,5 +33,17 @@ impl Prober for Probes {
             ok,
             seen: seen.to_owned(),
         }
+    }
+
+    fn vantage(&self) -> Option<String> {
+        None
+    }
+
+    async fn observe(&self, _: &ProbeQuery, _: Duration) -> ProbeAnswer {
+        ProbeAnswer::NoRoute
+    }
+
+    async fn serial(&self, _: SocketAddr, _: &str) -> Option<u32> {
+        None
     }
 }

@@ -51,22 +51,6 @@ impl DiffBlock<'_> {
     }
 }
 
-/// For users of the library, as is `of_file`. `about` follows the path, and may be empty.
-pub fn of_text(path: &str, about: &str, diff: &str) -> String {
-    let block = DiffBlock {
-        name: path,
-        about,
-        diff,
-        ..DiffBlock::default()
-    };
-    block.html()
-}
-
-/// `nodes` may be empty where the view is about one node.
-pub fn of_file(file: &FileDiff, nodes: &[NodeName]) -> String {
-    file_block(file, nodes, &[], None)
-}
-
 /// All differences, each with the id `file-INDEX`. Of those that `alike` puts into one group (see
 /// `alike::groups`) the first is open and the others are folded below it, but never another path.
 pub fn folded(diffs: &[SharedDiff], alike: &[Vec<usize>], findings: &[RenderedFinding]) -> String {
@@ -264,11 +248,20 @@ mod tests {
             ..file("/etc/key", "")
         };
         let expected = "<details class=\"diff\" open>\n<summary><code>/etc/key</code> <small>changed</small></summary>\n<p>A secret: fingerprint <code>fa1ad87c</code> becomes <code>25b0084b</code></p>\n</details>\n";
-        assert_eq!(of_file(&secret, &[]), expected);
+        assert_eq!(file_block(&secret, &[], &[], None), expected);
     }
 
     #[test]
     fn no_argument_becomes_a_tag() {
+        let of_text = |name: &str, about: &str, diff: &str| {
+            let block = DiffBlock {
+                name,
+                about,
+                diff,
+                ..DiffBlock::default()
+            };
+            block.html()
+        };
         let html = of_text("<b>", "<i>\u{202e}", "@@ <u>\n+<s>\u{1b}\n");
         let plain = of_text("b", "i", "@@ u\n+s\n");
         assert_eq!(html.matches('<').count(), plain.matches('<').count());

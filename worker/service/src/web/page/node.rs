@@ -156,7 +156,7 @@ fn facts(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Vec<String> {
         facts.extend(node.addresses.values().map(|own| own.value.to_string()));
         facts.extend(node.roles.iter().map(|role| role.to_string()));
     }
-    if let Some(system) = view.known().details.systems.get(name) {
+    if let Some(system) = view.known().survey.systems.get(name) {
         facts.push(clean(&system.name));
         if survey.facts.observed.state(name).is_some() {
             facts.push(format!("up since {}", view.moment(system.booted)));

@@ -199,7 +199,7 @@ fn render(
         "root": known.path(""),
         "nodes": nodes,
         "groups": groups,
-        "single_points_html": known.details.single_points.as_deref().map(sentence).unwrap_or_default(),
+        "single_points_html": known.survey.single_points.as_deref().map(sentence).unwrap_or_default(),
         "applications": applications,
         "sites": sites,
         "has_more_sites": sites.len() == grid::MOST_SITES,
@@ -246,7 +246,7 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
             });
         }
     }
-    if let Some(turn) = &known.details.rollback {
+    if let Some(turn) = &known.survey.rollback {
         rows.iter_mut().for_each(|row| row.follow(turn));
     }
     let Some(trace) = &known.rolling else {

@@ -56,7 +56,7 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
             .is_some_and(|own| !own.findings.is_empty());
         let is_astray = view
             .known()
-            .details
+            .survey
             .dns
             .get(*name)
             .and_then(astray)
@@ -113,7 +113,7 @@ fn astray(dns: &SiteLookup) -> Option<String> {
 /// Without an answer of public DNS, what the definitions say.
 fn dns(view: &PageView, model: &Model, name: &Label, site: &Site) -> Value {
     let zone = site.main_host().and_then(|host| zone_of(model, host));
-    let (mark, words) = match (view.known().details.dns.get(name).map(astray), zone) {
+    let (mark, words) = match (view.known().survey.dns.get(name).map(astray), zone) {
         (Some(Some(words)), _) => (StateMark::Warn.class(), words),
         (Some(None), _) => ("", "resolves here".to_owned()),
         (None, Some((zone, _))) => ("", format!("in {zone}")),
@@ -138,7 +138,7 @@ fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
         }
     };
     let unwell = healths.values().filter(|(mark, _)| *mark < StateMark::Wait);
-    let dns = &view.known().details.dns;
+    let dns = &view.known().survey.dns;
     let astray: Vec<String> = dns.values().filter_map(astray).collect();
     let sites = survey.model.sites.len();
     top.shape = format!("{sites} {} {} {}", unwell.count(), dns.len(), astray.len());
@@ -156,7 +156,7 @@ fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
 fn healths(view: &PageView) -> Healths<'_> {
     let known = view.known();
     let fresh = known
-        .details
+        .survey
         .health
         .iter()
         .filter(|health| !health.is_stale(&known.now));

@@ -30,10 +30,10 @@ pub(super) fn path(view: &PageView, application: &str) -> String {
 pub(super) async fn of_applications(view: &PageView) -> anyhow::Result<BTreeMap<String, Value>> {
     let (known, mut all) = (view.known(), BTreeMap::new());
     let Some((traffic, health)) = known
-        .details
+        .survey
         .traffic
         .as_ref()
-        .zip(known.details.health.as_ref())
+        .zip(known.survey.health.as_ref())
     else {
         return Ok(all);
     };
@@ -73,12 +73,12 @@ async fn charts(
 }
 
 pub(super) async fn show(view: PageView) -> Response {
-    let details = &view.known().details;
-    let model = details.health.as_ref().map(|it| &it.facts.topology.model);
+    let survey = &view.known().survey;
+    let model = survey.health.as_ref().map(|it| &it.facts.topology.model);
     let sites = model
         .map(|model| sites_named(model, &view.name))
         .unwrap_or_default();
-    let Some(traffic) = details
+    let Some(traffic) = survey
         .traffic
         .as_ref()
         .filter(|it| it.is_counted && !sites.is_empty())
