@@ -11,8 +11,7 @@
 # stores its vote on each ref as a tag object, and every write is a compare-and-swap of that vote:
 #   promised   the last round that began here; earlier rounds can no longer write
 #   accepted   the round that proposed `value`
-#   published  where a round last put the ref. If it is elsewhere, 0.5.0's hook or a person has moved it.
-# Peers need only Git, so they may still have 0.5.0's hook.
+#   published  where a round last put the ref. If it is elsewhere, something other than this hook has moved it.
 set -u
 export LC_ALL=C GIT_SSH_COMMAND="ssh -F $PWD/ssh_config"
 export GIT_{AUTHOR,COMMITTER}_NAME=Windlass GIT_{AUTHOR,COMMITTER}_EMAIL=windlass@localhost
@@ -125,7 +124,7 @@ candidates() {
         moved+=("${tip[$replica]}")
         [[ ${tip[$replica]} != "${tip[.]}" ]] || alike=$((alike + 1))
     done
-    # A forced push through 0.5.0's hook has moved all replicas alike.
+    # Someone who has moved the ref alike on all replicas means it, even if that drops commits.
     if ((alike == ${#replicas[@]})); then echo "${tip[.]}"; else echo "${value[$latest]}" "${moved[@]}"; fi
 }
 
@@ -308,7 +307,7 @@ objection() {
     elif [[ $1 == refs/heads/* && $(git config --bool $setting) == true ]]; then
         echo "$setting is set"
     elif [[ $unreachable ]]; then
-        # A worker that returns with 0.5.0's hook would bring the old commits back.
+        # The dropped commits may hold a secret, and an unreachable worker would keep them.
         echo "rewriting or deleting $1 needs all workers; unreachable:$unreachable"
     fi
 }
@@ -419,7 +418,7 @@ enable_hook() {
         git for-each-ref --format='delete %(refname)' $PRIVATE | git update-ref --stdin
         rm -f diverged
     fi
-    # 0.5.0's hook.
+    # A repository from 0.5.0 has this hook, which would replicate each push a second time.
     rm -f hooks/update
 }
 

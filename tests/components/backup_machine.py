@@ -66,10 +66,10 @@ class Machine:
         (self.root / name).write_text(f"#!/bin/bash\nset -o pipefail\n{text}\n")
         (self.root / name).chmod(0o755)
 
-    def released(self) -> Path:
-        with tarfile.open(next(CHECKOUT.glob("worker/catalog/releases/*-0.3.0.tar.gz"))) as archive:
-            archive.extractall(self.root / "0.3.0", [member for member in archive if member.name.startswith("backups/")])
-        return self.root / "0.3.0/backups"
+    def released(self, release: str) -> Path:
+        with tarfile.open(next(CHECKOUT.glob(f"worker/catalog/releases/*-{release}.tar.gz"))) as archive:
+            archive.extractall(self.root / release, [member for member in archive if member.name.startswith("backups/")])
+        return self.root / release / "backups"
 
     def install(self, store: Path = TODAY, node: Path = TODAY, line: str = "") -> None:
         """`line` continues the node's shell command, as in `| head`."""

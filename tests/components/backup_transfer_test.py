@@ -100,7 +100,7 @@ class Pulls(WithMachine):
         self.machine.ok("ln -s /etc data/a/link")
         # Younger files are always sent.
         time.sleep(2.1)
-        old = self.machine.released()
+        old = self.machine.released("0.7.0")
         self.assertGreater(self.pulled_bytes(store=old, node=old), 6 * MIB)
         pairs = ((TODAY, TODAY), (TODAY, old), (old, TODAY))
         for store, node in pairs:
@@ -108,6 +108,21 @@ class Pulls(WithMachine):
         for store, node in pairs:
             self.machine.install(store, node)
             self.assert_restores()
+
+    def test_snapshots_outlast_an_update_from_a_release_without_inventories(self) -> None:
+        self.write("a/b", 2 * MIB)
+        # Younger files are always sent.
+        time.sleep(2.1)
+        old = self.machine.released("0.3.0")
+        self.assertGreater(self.pulled_bytes(store=old, node=old), 2 * MIB)
+        # While the update is rolled out, a pull either copies everything or stores nothing.
+        self.assertGreater(self.pulled_bytes(store=old, node=TODAY), 2 * MIB)
+        before = self.machine.snapshots()
+        self.machine.install(TODAY, old)
+        self.assertNotEqual(self.machine.sh(PULL).returncode, 0)
+        self.assertEqual(self.machine.snapshots(), before)
+        self.assertLess(self.pulled_bytes(store=TODAY, node=TODAY), MIB)
+        self.assert_restores()
 
     def test_the_limit_of_entries_is_a_variable(self) -> None:
         self.machine.ok("touch data/{1..3}")

@@ -7,7 +7,7 @@ from pathlib import Path
 from unittest import mock
 
 from stacks_fixture import ALL, IMAGE, NODE, WEB, Tables, built, service, volume
-from windlass_stacks.errors import RetryLater, StepError
+from windlass_stacks.errors import OutdatedPeer, RetryLater, StepError
 from windlass_stacks.keep import guard, layer, plan
 from windlass_stacks.keep.evidence_plan import SQLITE_HEADER, Evidence, Finding
 from windlass_stacks.move.plan import State
@@ -86,7 +86,7 @@ class Layers(Tables):
     def test_a_peer_that_cannot_report_blocks_only_a_copy(self):
         self.enterContext(mock.patch.object(guard, "containers", return_value={"id": "vps2"}))
         self.enterContext(mock.patch.object(guard, "node", return_value=NODE))
-        for reply in (RetryLater("vps2 is down"), {"architecture": "x86_64", "images": {}}):
+        for reply in (RetryLater("vps2 is down"), OutdatedPeer("vps2")):
             with self.subTest(reply), mock.patch.object(guard.build_peers, "ask", side_effect=[reply, reply]):
                 with mock.patch.object(guard.progress, "step") as step:
                     self.assertEqual(list(guard.sources(instance("vps2"))), [])

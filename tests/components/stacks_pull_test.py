@@ -6,7 +6,7 @@ from unittest import mock
 
 from stacks_fixture import NODE, Tables, built, service, volume
 from windlass_stacks.builds import peers as build_peers, plan as build_plan
-from windlass_stacks.errors import RetryLater, StepError
+from windlass_stacks.errors import OutdatedPeer, RetryLater, StepError
 from windlass_stacks.images import prefetch, pull_plan, pulls
 from windlass_stacks.images.pull_plan import MIB, Cause, Failure
 from windlass_stacks.storage import plan as storage_plan
@@ -116,7 +116,7 @@ class OtherNodes(Tables):
 
         rows = [
             ("pulled", {"failure": None}, True, None),
-            ("an older copy", {"images": {}}, True, "Swarm pulls"),
+            ("an older copy", OutdatedPeer("vps2"), True, "Swarm pulls"),
             ("a closed port", RetryLater("refused"), False, None),
             ("its turn may bring the CA", failure(Cause.UNTRUSTED), False, None),
             ("but that is too late", failure(Cause.UNTRUSTED), True, RetryLater),

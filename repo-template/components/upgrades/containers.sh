@@ -2,12 +2,13 @@
 # A container that restarts comes back without the files that it wrote outside its volumes. While such files are data,
 # this node gets only the updates that leave its containers running.
 
-# Prints nothing if Docker may stop. An older component stacks does not know the verb, and exits with 2.
+# Prints nothing if Docker may stop. Status 2 means that the verb is unknown.
 obstacle_to_restart() {
     local said status=0
     command -v windlass-stacks >/dev/null && systemctl --quiet is-active docker.service || return 0
     said=$(windlass-stacks may-restart 2>&1) || status=$?
-    case $status in 0 | 2) ;; *) tail -n 1 <<<"${said:-the containers cannot be searched}" ;; esac
+    [ "$status" != 2 ] || said='this needs a newer version of stacks: run `windlass component update` first'
+    [ "$status" = 0 ] || tail -n 1 <<<"${said:-the containers cannot be searched}"
 }
 
 refuse_losing_data() {

@@ -196,8 +196,7 @@ upgrade_and_go_back() {
 
     PATH=$path WINDLASS_WORKER_PROGRAM=$program
     follow 1
-    fails windlass clean
-    says 'windlass component update'
+    windlass clean
     follow 2
     says 'Rolled out'
     runs "$new"

@@ -69,8 +69,13 @@ fn an_empty_replica_cannot_outvote_an_acknowledged_push() -> Result<()> {
 }
 
 #[test]
-fn workers_are_upgraded_one_at_a_time() -> Result<()> {
+fn replicas_without_votes_take_pushes_after_an_upgrade() -> Result<()> {
     passes("upgraded")
+}
+
+#[test]
+fn a_branch_that_is_rewound_alike_on_all_replicas_stays_rewound() -> Result<()> {
+    passes("rewound_by_hand")
 }
 
 #[test]

@@ -248,21 +248,27 @@ replaced() {
 
 upgraded() {
     OUTDATED=abc begin
-    for upgraded in a b c; do
-        upgrade $upgraded
-        for through in c a; do
-            base=$(commit "$base" next)
-            push $through "$(commit "$base" dropped):main"
-            catch_up a
-            push $through "+$base:main"
-            catch_up a b c
-            all_at "$base"
-        done
+    for name in a b c; do upgrade $name; done
+    for through in c a; do
+        base=$(commit "$base" next)
+        push $through "$(commit "$base" dropped):main"
+        catch_up a
+        push $through "+$base:main"
+        catch_up a b c
+        all_at "$base"
     done
 }
 
 # place REPLICA ID [REF]: moves one replica alone.
 place() { git -C "$1" fetch --quiet --no-tags "$ROOT/work" "+$2:${3:-main}"; }
+
+rewound_by_hand() {
+    begin
+    push a "$(commit "$base" dropped):main"
+    for name in a b c; do place $name "$base"; done
+    catch_up a b c
+    all_at "$base"
+}
 
 repaired() {
     OUTDATED=abc begin

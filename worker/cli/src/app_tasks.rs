@@ -166,5 +166,5 @@ pub(super) fn run(session: &Session<'_>, command: AppTaskCommand) -> Result<Exit
             return task::run_located(session, &locator, &options);
         }
     };
-    task::run(session, &options, None)
+    task::run(session, &options)
 }

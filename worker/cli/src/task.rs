@@ -52,7 +52,7 @@ impl From<RunArgs> for TaskOptions {
 pub(super) fn run(session: &Session<'_>, global: &Global, args: RunArgs) -> Result<ExitCode> {
     let options = TaskOptions::from(args);
     let retry = |cluster: &ClusterName| retry(session, global, cluster.as_str(), options.yes);
-    task::run(session, &options, Some(&retry))
+    task::run_for_owner(session, &options, &retry)
 }
 
 /// Follows the roll, so it omits the worker's reply, which tells how to do that.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, bail};
 use jiff::{Timestamp, Zoned};
 use windlass_adapters::store::traffic::TrafficStore;
+use windlass_operations::component_need::ComponentNeed;
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::Text;
 use windlass_service::traffic::{self, TrafficPeriod};
@@ -68,7 +69,12 @@ pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Re
         .context("cannot open the worker's history of traffic")?;
     let nodes = session.nodes_to_check(&model)?;
     let observed = session.observe(&nodes, &model).await;
-    let summary = traffic::summary(&*nodes, &observed, store.as_ref(), sites, &period).await?;
+    let summary = traffic::summary(&*nodes, &observed, store.as_ref(), sites, &period).await;
+    if summary.is_err() {
+        let need = ComponentNeed::Key(&["offers", "request_counters"]);
+        need.require(&*session.snapshot(None)?, "haproxy")?;
+    }
+    let summary = summary?;
     let text = || summary.text(named.is_some(), &session.output.layout(), &Zoned::now());
     session.output.result(&summary, text)?;
     Ok(if summary.is_complete() {

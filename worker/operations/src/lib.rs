@@ -6,6 +6,7 @@ mod built_in;
 pub mod checkout;
 #[cfg(any(test, feature = "checkout-files"))]
 pub mod checkout_files;
+pub mod component_need;
 pub mod console;
 pub mod copies;
 pub mod db;

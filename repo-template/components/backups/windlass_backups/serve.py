@@ -96,7 +96,7 @@ def serve() -> None:
 
     def missing() -> Iterator[stream.Item]:
         # The store sends its inventory only after it has read the header.
-        stored = inventory.read(sys.stdin.buffer) if request.get("inventory") else inventory.read_old_request(request)
+        stored = inventory.read(sys.stdin.buffer)
         yield from inventory.subtract(_items(dataset), stored)
 
     header = {"origin": _origin(dataset), "inventory": True} | _state() | _estimate(dataset, request.get("estimate_since"))

@@ -59,7 +59,7 @@ def _stacks(*words: str, tell: Callable[[str], None] = _tell) -> None:
         errors.seek(0)
         printed = errors.read()
     if child.returncode == UNKNOWN_VERB:
-        raise Failure("the component stacks is older than the component backups; run `windlass component update stacks`")
+        raise Failure("this needs a newer version of stacks: run `windlass component update` first")
     if child.returncode:
         message = (b"\n" + printed).partition(b"\nerror: ")[2].decode(errors="replace").strip()
         raise Failure(message or f"windlass-stacks failed: {last_line(printed)}")

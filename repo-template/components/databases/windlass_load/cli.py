@@ -78,9 +78,9 @@ def _load(key: str, may_replace: bool, source: str, sort: Sort) -> None:
 
 def _receive(order: dict[str, Any]) -> None:
     """The sender waits for the first line, and names the size of its database."""
-    # An earlier release of the component stacks has no `sort`, and announces the change itself.
-    sort = Sort(order.get("sort", Sort.TARGET))
-    engine = _postgresql(order["database"], sort, order.get("command", ""), must_compare=not order["is_trial"])
+    if "sort" not in order:
+        raise Failure("this needs a newer version of stacks: run `windlass component update` first")
+    engine = _postgresql(order["database"], Sort(order["sort"]), order["command"], must_compare=not order["is_trial"])
     load_plan.require_empty(engine.database, [] if order["may_replace"] else engine.filled())
     engine.discard()
     print("ready", flush=True)

@@ -24,6 +24,13 @@ class ContainerError(StepError):
         super().__init__(start + cause + end, output)
 
 
+class OutdatedPeer(StepError):
+    """Another node does not know a request, as while an update of this component is rolled out."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(f"{name} has an older version of the component stacks. Finish the roll with `windlass retry`")
+
+
 class RetryLater(StepError):
     """Windlass waits and tries again, or tries a task on the next node."""
 

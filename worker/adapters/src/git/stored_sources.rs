@@ -8,14 +8,14 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use git2::{FileMode, ObjectType, Oid, Repository, Signature, Time};
+use git2::{FileMode, ObjectType, Oid, Repository};
 
 pub const MOST_BYTES: u64 = 500 << 20;
 pub const MOST_FILES: usize = 200_000;
 const MISSING: &str = "the branch windlass-sources lacks them, because they are old, purged or not pushed. Run `windlass app release NAME COMMIT --push` for this version";
 /// Forced, because the branch is rewritten to drop old sources.
 pub(super) const REFSPEC: &str = "+refs/heads/windlass-sources:refs/windlass/sources";
-/// In a mirror: a commit with a folder for each tree that the nodes run.
+/// In a mirror: a tree with a folder for each tree that the nodes run.
 pub const RUNNING: &str = "refs/windlass/running";
 const KEPT: &str = "refs/windlass/kept/";
 
@@ -28,11 +28,7 @@ pub fn mark_running(mirror: &Path, trees: &BTreeSet<String>) -> Result<()> {
             folders.insert(name, tree.id(), FileMode::Tree.into())?;
         }
     }
-    // Version 0.5.0 cannot fetch into a mirror with a reference to a bare tree.
-    let tree = repository.find_tree(folders.write()?)?;
-    let author = Signature::new("Windlass", "windlass@localhost", &Time::new(0, 0))?;
-    let commit = repository.commit(None, &author, &author, "Running", &tree, &[])?;
-    repository.reference(RUNNING, commit, true, "")?;
+    repository.reference(RUNNING, folders.write()?, true, "")?;
     Ok(())
 }
 
@@ -114,22 +110,24 @@ fn list(repository: &Repository, root: Oid) -> Result<(Vec<u8>, BTreeSet<Oid>)> 
 mod tests {
     use super::*;
 
-    /// As a worker of version 0.5.0 does after a downgrade.
     #[test]
-    fn libgit2_fetches_into_a_mirror_that_marks_what_runs() {
+    fn the_running_trees_replace_a_mark_that_is_a_commit() {
         let folder = tempfile::tempdir().unwrap();
-        let [origin, mirror] = ["origin", "mirror"]
-            .map(|name| Repository::init_bare(folder.path().join(name)).unwrap());
-        let empty = origin.treebuilder(None).unwrap().write().unwrap();
-        let tree = origin.find_tree(empty).unwrap();
-        let author = Signature::now("Owner", "owner@example.org").unwrap();
-        let branch = "refs/heads/main";
-        let commit = origin.commit(Some(branch), &author, &author, "First", &tree, &[]);
-        mark_running(mirror.path(), &BTreeSet::new()).unwrap();
-        let url = origin.path().to_str().unwrap();
-        let mut remote = mirror.remote_anonymous(url).unwrap();
-        let refspec = format!("+{branch}:{branch}");
-        remote.fetch(&[refspec], None, None).unwrap();
-        assert_eq!(mirror.refname_to_id(branch).unwrap(), commit.unwrap());
+        let mirror = Repository::init_bare(folder.path()).unwrap();
+        let mut files = mirror.treebuilder(None).unwrap();
+        let page = mirror.blob(b"Hello").unwrap();
+        files.insert("page", page, FileMode::Blob.into()).unwrap();
+        let sources = mirror.find_tree(files.write().unwrap()).unwrap();
+        let author = git2::Signature::now("Windlass", "windlass@localhost").unwrap();
+        let mark = mirror.commit(Some(RUNNING), &author, &author, "Running", &sources, &[]);
+        mark.unwrap();
+
+        let (present, absent) = (sources.id().to_string(), "1".repeat(40));
+        mark_running(folder.path(), &BTreeSet::from([present.clone(), absent])).unwrap();
+
+        let marked = mirror.find_tree(mirror.refname_to_id(RUNNING).unwrap());
+        let marked = marked.unwrap();
+        assert_eq!(marked.len(), 1);
+        assert_eq!(marked.get_name(&present).unwrap().id(), sources.id());
     }
 }

@@ -1,5 +1,5 @@
 //! The history of one cluster's traffic. Each worker counts for itself, so none depends on another.
-//! It has a file of its own, which keeps the main database small, and readable for earlier releases.
+//! It has a file of its own, which keeps the main database small.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

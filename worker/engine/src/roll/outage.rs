@@ -36,7 +36,7 @@ impl fmt::Display for RollOutage {
 }
 
 impl RollOutage {
-    /// Turns a failure into a wait, which earlier releases also retry without a quarantine.
+    /// Turns a failure into a wait, which is retried without a quarantine.
     pub fn excuse(&self, failure: RollEvent) -> RollEvent {
         let message = self.to_string();
         match failure {

@@ -1,5 +1,4 @@
-//! `windlass backup now`, `list`, `verify` and `restore`. Each chains the tasks that the nodes have,
-//! so it also works with older components.
+//! `windlass backup now`, `list`, `verify` and `restore`. Each chains the tasks that the nodes have.
 
 use std::process::ExitCode;
 
@@ -19,9 +18,6 @@ const WITHOUT_GALERA: [&str; 6] = [
     "volume",
     "folder",
 ];
-
-/// A task of its own, because an older `restore` knows only the original's name.
-const RESTORE_AS: &str = "restore-as";
 
 pub struct RestoreRequest {
     pub what: String,
@@ -63,14 +59,9 @@ pub async fn list(session: &Checkout, pattern: Option<&str>) -> Result<ExitCode>
 #[tokio::main]
 pub async fn restore(session: &Checkout, request: RestoreRequest) -> Result<ExitCode> {
     let mut chain = open(session).await?;
-    let name = if request.destination.is_some() {
-        ensure!(
-            chain.has(BACKUPS, RESTORE_AS),
-            "--as needs newer components on the nodes: run `windlass component update`, commit and push"
-        );
-        RESTORE_AS
-    } else {
-        "restore"
+    let name = match request.destination {
+        Some(_) => "restore-as",
+        None => "restore",
     };
     // A failure here is no obstacle, because the store may cover the time already.
     if needs_newest_logs(&request) && chain.has(BACKUPS, "logs") {
@@ -92,7 +83,7 @@ pub async fn restore(session: &Checkout, request: RestoreRequest) -> Result<Exit
         yes: request.yes,
         words: Vec::new(),
     };
-    Box::pin(task::run_in_runtime(session, &options, None)).await
+    Box::pin(task::run_in_runtime(session, &options)).await
 }
 
 /// Without a time, the newest logs would bring the damage with them. The store pulls PostgreSQL's itself.

@@ -16,17 +16,18 @@ use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::kit_record::{self, KitSources, KitState};
-use super::layout::BackupLayout;
+use super::layout::{BACKUPS, BackupLayout};
 use super::offsite::{self, PASSWORD};
 use super::offsite_copy::{OffsiteCopy, WrongPassword};
 use crate::checkout::Checkout;
+use crate::component_need::ComponentNeed;
 use crate::examples;
 use crate::remote_worker::{self, deploy_step};
 use crate::setup::change::RepoChange;
 use crate::shell_word::quoted;
 
-/// The components of 0.5.0 lack it.
-const GIT_BACKUP: &str = "components/backups/windlass_backups/git_repository.py";
+/// The part of the component that backs up the worker's Git repository.
+const GIT_BACKUP: &str = "windlass_backups/git_repository.py";
 
 /// `windlass backup kit`.
 pub fn run(session: &Checkout, file: &Path) -> Result<()> {
@@ -36,6 +37,7 @@ pub fn run(session: &Checkout, file: &Path) -> Result<()> {
     let sources = sources(change.snapshot(), &model, &layout).context(
         "there is no off-site copy yet: run `windlass backup enable --offsite REPOSITORY`",
     )?;
+    let advice = what_to_keep(session, &change, &layout)?;
     let kit = text(session.age_identities(), &change, sources.address)?;
     let cannot_write = || format!("cannot write {}", file.display());
     let is_written = is_written(session, file, &kit).with_context(cannot_write)?;
@@ -43,7 +45,6 @@ pub fn run(session: &Checkout, file: &Path) -> Result<()> {
     if !is_written {
         write(file, &kit).with_context(cannot_write)?;
     }
-    let advice = what_to_keep(session, &change, &layout)?;
     if sources.state() != KitState::Tested {
         let record = sources.written();
         change.put(kit_record::FILE, record);
@@ -184,12 +185,11 @@ pub(super) fn what_to_keep(
     let mut sources = layout.sources.iter().filter_map(|it| model.nodes.get(it));
     let is_copied = remote_worker::holds_repository(session.repo())
         && sources.any(|node| node.has_role(remote_worker::ROLE));
-    let repository = match is_copied {
-        true if !change.has(GIT_BACKUP) => {
-            "For the copy to include this Git repository, run `windlass component update`."
-        }
-        true => "The copy includes this Git repository.",
-        false => "Also keep this Git repository elsewhere, because the copy lacks it.",
+    let repository = if is_copied {
+        ComponentNeed::File(GIT_BACKUP).require(change.snapshot(), BACKUPS)?;
+        "The copy includes this Git repository."
+    } else {
+        "Also keep this Git repository elsewhere, because the copy lacks it."
     };
     Ok(Text::from(
         "Keep two files outside the cluster and this computer, as in a password manager: ",

@@ -73,9 +73,9 @@ impl DatabaseChoice {
 /// `words` are options for the database's client.
 pub fn shell(session: &Checkout, choice: &DatabaseChoice, words: Vec<String>) -> Result<ExitCode> {
     let (_, options) = choice.task(session, "sql")?;
-    task::run(session, &TaskOptions { words, ..options }, None)
+    task::run(session, &TaskOptions { words, ..options })
 }
 
 pub fn queries(session: &Checkout, choice: &DatabaseChoice) -> Result<ExitCode> {
-    task::run(session, &choice.task(session, "queries")?.1, None)
+    task::run(session, &choice.task(session, "queries")?.1)
 }

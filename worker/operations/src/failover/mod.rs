@@ -17,6 +17,7 @@ use windlass_report::report::escape::clean_lines;
 use windlass_report::report::message::Text;
 
 use crate::checkout::Checkout;
+use crate::component_need::refuse_outdated;
 use crate::remote_worker::{
     self, InstallOptions, StepsLeft, WorkerRolls, is_head_pushed, push_head,
 };
@@ -61,10 +62,7 @@ pub fn enable(
         "this cluster has no worker: run `windlass worker install` and `git push` first"
     );
     let added = pins::add::add(session, files, &mut change, Vec::new())?;
-    ensure!(
-        !added.has_outdated,
-        "the components are outdated: run `windlass component update`, commit and push first"
-    );
+    refuse_outdated(&added.outdated)?;
     let uploads = match args.no_share {
         true => UploadPlan::default(),
         false => UploadPlan::read(session, &change, &args.share)?,
@@ -240,7 +238,7 @@ impl FailoverSetup<'_> {
                 yes: true,
                 ..TaskOptions::default()
             };
-            let status = interruption::after(|| task::run(self.session, &options, None))?;
+            let status = interruption::after(|| task::run(self.session, &options))?;
             ensure!(
                 status == ExitCode::SUCCESS,
                 "the uploads of {stack} were not moved"

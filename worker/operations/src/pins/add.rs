@@ -13,7 +13,8 @@ use crate::setup::change::RepoChange;
 pub(crate) struct AddedComponents {
     /// With those that they need, and without those that the repository had.
     pub(crate) names: Vec<String>,
-    pub(crate) has_outdated: bool,
+    /// The components of the repository that an update would change.
+    pub(crate) outdated: Vec<String>,
 }
 
 pub(crate) fn add(
@@ -39,8 +40,9 @@ pub(crate) fn add(
         let names = Vec::from_iter(added.iter().map(|folder| folder.name.as_str()));
         change.edit(CLUSTER, |text| with_pin(text, &set, &names))?;
     }
+    let outdated = copies.iter().filter(|copy| copy.is_outdated);
     Ok(AddedComponents {
         names: added.into_iter().map(|folder| folder.name).collect(),
-        has_outdated: copies.iter().any(|copy| copy.is_outdated),
+        outdated: outdated.map(|copy| copy.name.clone()).collect(),
     })
 }

@@ -19,6 +19,7 @@ use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::observe;
 
 use super::checkout::Checkout;
+use super::component_need::ComponentNeed;
 use super::remote_worker::{
     InstallOptions, StepsLeft, WorkerLink, WorkerRolls, install, push_head,
 };
@@ -59,6 +60,7 @@ pub fn run<'a>(
     git::require_clean(session.repo())?;
     let is_current = repository::catch_up(session, args)?;
     let (mut change, console) = (RepoChange::open(session)?, session.console());
+    ComponentNeed::Key(&["tasks", TASK]).require(change.snapshot(), "backups")?;
     let records = dns_records::needed(&*change.model()?);
     let lost = find_lost(session, &mut change, args)?;
     let released = match is_current || lost.values().all(|machine| machine.is_restored) {
@@ -246,8 +248,11 @@ impl Rebuild<'_> {
                 plan.push(format!("Bootstrap {}.", listed(services)));
             }
             plan.push(match restorers.is_empty() {
-                true => format!("Restore NO DATA, because no component has the task {TASK}. If you have backups, run `windlass component update` first."),
-                false => format!("Restore the data that no other node has from {}.", listed(restorers)),
+                true => format!("Restore NO DATA, because no component has the task {TASK}."),
+                false => format!(
+                    "Restore the data that no other node has from {}.",
+                    listed(restorers)
+                ),
             });
         }
         if self.install.is_some() {
@@ -434,7 +439,7 @@ impl Rebuild<'_> {
                 .map(|(name, machine)| format!("{name}={}", machine.since))
                 .collect(),
         };
-        let status = self.step(|| task::run(self.session, &args, None))?;
+        let status = self.step(|| task::run(self.session, &args))?;
         ensure!(
             status == ExitCode::SUCCESS,
             "the task {TASK} of {component} has failed"

@@ -12,6 +12,7 @@ use windlass_model::pin::CLUSTER;
 
 use super::access::{AccessKind, KeyKeeper, KeyRing, ssh_key};
 use super::text::listed;
+use crate::component_need::ComponentNeed;
 use crate::remote_worker::WORKER_KEYS;
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit::{self, scalar};
@@ -91,12 +92,11 @@ pub(super) fn recipients(cluster: &str) -> BTreeSet<String> {
 }
 
 pub(super) fn require_current_sshd(change: &RepoChange) -> Result<()> {
-    let component = change.text("components/sshd/component.yaml");
     ensure!(
-        component.is_ok_and(|text| yaml_edit::get(&text, &REVOKED[2..]).is_some()),
-        "this needs the current component sshd: run `windlass component update` (or `windlass component add sshd`), and commit"
+        change.has("components/sshd/component.yaml"),
+        "this command needs the component sshd: run `windlass component add sshd`, and commit"
     );
-    Ok(())
+    ComponentNeed::Key(&REVOKED[2..]).require(change.snapshot(), "sshd")
 }
 
 pub(super) fn add_keys(ring: &mut KeyRing, change: &RepoChange, model: &Model) -> Result<()> {

@@ -27,17 +27,6 @@ pub(crate) fn require_node(model: &Model, node: Option<&NodeName>) -> Result<()>
     Ok(())
 }
 
-/// Whether the repository's component `stacks` declares this feature.
-pub(crate) fn has_feature(change: &RepoChange, feature: &str) -> bool {
-    let kind = change
-        .text("components/stacks/kinds/stacks.json")
-        .unwrap_or_default();
-    let features = yaml_edit::get(&kind, &["features"]).unwrap_or_default();
-    features
-        .as_array()
-        .is_some_and(|all| all.contains(&feature.into()))
-}
-
 /// Whether Docker has a volume with these `settings` under the name `STACK_KEY`, in its own folder.
 pub(crate) fn is_plain_volume(settings: &Value) -> bool {
     let keys = ["name", "external", "driver_opts"];
@@ -56,7 +45,7 @@ pub(crate) fn add_components(
         let names = Text::list(&added.names, usize::MAX);
         notes.push(Text::from("New components: ").join(names).ended());
     }
-    if added.has_outdated {
+    if !added.outdated.is_empty() {
         notes.push(Text::told(
             "Some components are outdated: run `windlass component update` before you roll.",
         ));

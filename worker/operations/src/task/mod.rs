@@ -34,13 +34,52 @@ pub(super) use runner::cancel_on_signals;
 pub use stream::run_located;
 pub(super) use stream::{TaskStream, candidates};
 
+/// Who has chosen the task.
+#[derive(Clone, Copy)]
+enum TaskCaller<'a> {
+    /// The owner, who may have mistyped its name.
+    Owner(RetryRoll<'a>),
+    /// A command of this program, for which the component may be too old.
+    Command,
+}
+
+impl<'a> TaskCaller<'a> {
+    fn retry(self) -> Option<RetryRoll<'a>> {
+        match self {
+            Self::Owner(retry) => Some(retry),
+            Self::Command => None,
+        }
+    }
+
+    /// The reason why the nodes lack the task or an argument: an outdated component, or else `error`.
+    fn explain(
+        self,
+        session: &Checkout,
+        args: &TaskOptions,
+        error: anyhow::Error,
+    ) -> anyhow::Error {
+        match self {
+            Self::Owner(_) => error,
+            Self::Command => args.require_declared(session).err().unwrap_or(error),
+        }
+    }
+}
+
+/// `windlass run`.
 #[tokio::main]
-pub async fn run(
+pub async fn run_for_owner(
     session: &Checkout,
     args: &TaskOptions,
-    retry: Option<RetryRoll<'_>>,
+    retry: RetryRoll<'_>,
 ) -> anyhow::Result<ExitCode> {
-    Box::pin(run_in_runtime(session, args, retry)).await
+    let (caller, input) = (TaskCaller::Owner(retry), ReplayedInput::default());
+    Box::pin(run_with_input(session, args, caller, input)).await
+}
+
+/// Runs the task that a command needs.
+#[tokio::main]
+pub async fn run(session: &Checkout, args: &TaskOptions) -> anyhow::Result<ExitCode> {
+    Box::pin(run_in_runtime(session, args)).await
 }
 
 /// The task gets these bytes instead of the owner's standard input.
@@ -50,33 +89,22 @@ pub(crate) async fn run_as_step(
     args: &TaskOptions,
     input: &[u8],
 ) -> anyhow::Result<ExitCode> {
-    Box::pin(run_with_input(
-        session,
-        args,
-        None,
-        ReplayedInput::of_bytes(input),
-    ))
-    .await
+    let input = ReplayedInput::of_bytes(input);
+    Box::pin(run_with_input(session, args, TaskCaller::Command, input)).await
 }
 
 pub(super) async fn run_in_runtime(
     session: &Checkout,
     args: &TaskOptions,
-    retry: Option<RetryRoll<'_>>,
 ) -> anyhow::Result<ExitCode> {
-    Box::pin(run_with_input(
-        session,
-        args,
-        retry,
-        ReplayedInput::default(),
-    ))
-    .await
+    let input = ReplayedInput::default();
+    Box::pin(run_with_input(session, args, TaskCaller::Command, input)).await
 }
 
 async fn run_with_input(
     session: &Checkout,
     args: &TaskOptions,
-    retry: Option<RetryRoll<'_>>,
+    caller: TaskCaller<'_>,
     input: ReplayedInput,
 ) -> anyhow::Result<ExitCode> {
     let Some((model, _)) = session.nodes_despite_errors()? else {
@@ -98,9 +126,10 @@ async fn run_with_input(
             .text(&list(&catalog, args.component.as_ref())?);
         return Ok(Exit::Done.into());
     };
-    let found = find(&catalog, component, name)?;
+    let explain = |error| caller.explain(session, args, error);
+    let found = find(&catalog, component, name).map_err(explain)?;
     let calls = found.iter().map(|found| call(session, found, args));
-    let calls = calls.collect::<anyhow::Result<Vec<_>>>()?;
+    let calls = calls.collect::<anyhow::Result<Vec<_>>>().map_err(explain)?;
     if found.iter().any(|it| it.task.turn) {
         if !args.yes && !is_confirmed(session, &calls, true).await {
             session.console().error("Nothing was run.");
@@ -115,10 +144,9 @@ async fn run_with_input(
     }
     cancel_on_signals(session)?;
     if found.iter().any(|it| staged::has_stages(&catalog, it)) {
-        return Box::pin(planned::run(
-            session, &nodes, &model, &catalog, &found, args, retry,
-        ))
-        .await;
+        let retry = caller.retry();
+        let running = planned::run(session, &nodes, &model, &catalog, &found, args, retry);
+        return Box::pin(running).await;
     }
     if !args.yes && !is_confirmed(session, &calls, on_each).await {
         session.console().error("Nothing was run.");

@@ -85,8 +85,8 @@ impl TaskStream {
             }
         }
         if !is_rolled_out && reasons.len() < machines.order.len() {
-            let advice = "No reachable node has the task for this. Run `windlass component update`, and push.";
-            reasons.push(advice.to_owned());
+            options.require_declared(session)?;
+            reasons.push("The task for this is not rolled out to any reachable node.".to_owned());
         }
         reasons.insert(0, lacking.to_owned());
         bail!(reasons.join("\n"))

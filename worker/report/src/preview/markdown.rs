@@ -13,8 +13,8 @@ const LONGEST_LINE: usize = 500;
 /// In the first line, of which telephones show the beginning.
 const LONGEST_AT_FIRST: usize = 120;
 const EMPTY: &str = "`(empty)`";
-/// A hidden line's beginning in a text of others. Earlier versions look for hidden lines anywhere in
-/// a comment, so none gets in as it is.
+/// A hidden line's beginning in a text of others. None gets into a comment as it is, so that nobody
+/// can forge one.
 const SHOWN: &str = "<\\u{21}-- windlass:";
 
 /// A sentence with its names in code spans.

@@ -127,7 +127,6 @@ impl CommentMetadata {
                 _ = write!(lines, "{word}={commit} ");
             }
         }
-        // An older worker reads only the first and the third, and ignores the others.
         let digests = [
             ("bundle", self.bundle),
             ("whole", self.whole),

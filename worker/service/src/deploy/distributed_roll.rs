@@ -62,7 +62,7 @@ impl<F: Fleet> Turns<'_, F> {
             plan: plan.clone().without_secret_digests(),
             entries: Vec::new(),
         };
-        // Only warnings are left, and an older worker may not know their codes.
+        // Only warnings are left, and a worker of the previous release may not know their codes.
         message.plan.findings = Findings::default();
         // Checked before any node is touched. What staging adds to the message is small.
         let size = serde_json::to_vec(&self.event(&message)?)?.len();

@@ -97,7 +97,7 @@ pub async fn summary(
     ensure!(
         !(edges.is_empty() && counted.is_empty())
             || observed.states().count() < observed.nodes.len(),
-        "no node counts requests: update the component haproxy with `windlass component update`, and roll it out"
+        "no node counts requests: roll out the component haproxy"
     );
     let Range { start, end } = period.seconds;
     let rest = edges.iter().map(|edge| {

@@ -12,7 +12,6 @@ from contextlib import suppress
 from pathlib import Path
 
 from ..errors import EXPECTED
-from ..system import Json
 from . import stream
 from .order import Cursor, position
 
@@ -42,18 +41,6 @@ def write(previous: Path | None, partial: Path) -> Iterator[str]:
 
 def read(lines: Iterable[bytes]) -> Cursor:
     return Cursor((position(path, offset), value) for path, offset, value in map(json.loads, lines))
-
-
-def write_old_request(dataset: str, previous: Path) -> Iterator[str]:
-    """Version 0.3.0 has no inventory. Its request lists all versions in one line."""
-    yield f'{{"dataset": {json.dumps(dataset)}, "known": {{'
-    for index, (path, _, version) in enumerate(_versions(previous)):
-        yield f"{',' if index else ''}{json.dumps(path)}: {json.dumps(version)}"
-    yield "}}\n"
-
-
-def read_old_request(request: Json) -> Cursor:
-    return Cursor((position(path), version) for path, version in request["known"].items())
 
 
 def _marked(path: str, content: Iterable[bytes], inventory: Cursor) -> Iterator[bytes]:

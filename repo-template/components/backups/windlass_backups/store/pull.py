@@ -30,7 +30,7 @@ REDIS_FILE = re.compile(r"appendonlydir|.*\.(aof|rdb)")
 
 
 def room(node: str, kind: str = "galera") -> int | None:
-    """A member's free space, unless it is unreachable or runs version 0.3.0."""
+    """A member's free space, unless it does not answer."""
     with suppress(*EXPECTED), connect(node, ANSWER_SECONDS) as connection:
         connection.send([json.dumps({"ask": "room", "kind": kind}), "\n"], is_last=True)
         # One read, so that no node can hold up a restore by answering slowly.
@@ -41,22 +41,16 @@ def room(node: str, kind: str = "galera") -> int | None:
 @contextmanager
 def _request(series: Series, node: str, previous: Path | None) -> Iterator[tuple[Json, IO[bytes]]]:
     """The header of the node's stream, and the rest."""
-    request = {"dataset": series.name, "known": {}, "inventory": True}
+    # The previous release looks for `inventory`, both here and in the header.
+    request: Json = {"dataset": series.name, "inventory": True}
     if space.disk_of(store.root()):
         request["estimate_since"] = Snapshot(previous).time if previous else 0
     with connect(node, store.stall_seconds()) as connection, io.BufferedReader(connection) as source:
         connection.send([json.dumps(request), "\n"], is_last=False)
         header = stream.read_line(source)
         rebuilds.note(node, header)
-        if header.get("inventory"):
-            connection.send(inventory.write(previous, series.partial), is_last=True)
-        if header.get("inventory") or not previous:
-            yield header, source
-            return
-    # The node runs version 0.3.0, and was about to send everything.
-    with connect(node, store.stall_seconds()) as connection, io.BufferedReader(connection) as source:
-        connection.send(inventory.write_old_request(series.name, previous), is_last=True)
-        yield stream.read_line(source), source
+        connection.send(inventory.write(previous, series.partial), is_last=True)
+        yield header, source
 
 
 def _prune_partial(series: Series) -> None:

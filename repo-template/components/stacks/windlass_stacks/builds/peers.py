@@ -16,7 +16,7 @@ from typing import cast
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from ..errors import RetryLater, StepError
+from ..errors import OutdatedPeer, RetryLater, StepError
 from ..swarm.spec import NODE
 from .work import Report
 
@@ -71,8 +71,12 @@ def request(name: str, message: Json, report: Report) -> Iterator[tuple[Json, Bu
         raise RetryLater(f"{name} is down")
     try:
         with socket.create_connection((address, PORT), CONNECT) as connection, secured(connection, is_server=False) as stream:
-            write(stream, message)
-            yield _result(stream, report), stream
+            # A node takes an unknown verb for a query about `images`, whose result names its architecture.
+            write(stream, {"images": []} | message)
+            result = _result(stream, report)
+            if "architecture" in result and "images" not in message:
+                raise OutdatedPeer(name)
+            yield result, stream
     except OSError as error:
         raise RetryLater(f"the connection to port {PORT} of {name} failed: {error}") from error
 

@@ -66,8 +66,7 @@ def _ask_nodes(stack: Stack) -> bool | None:
         return own
     for name in sorted({*services.ready_nodes().values()} - {node().name}):
         with suppress(StepError):
-            # An older release takes an unknown verb for a query about `images`.
-            reply = build_peers.ask(name, {"verb": "tables", "stack": stack.name, "images": []}, lambda _text: None)
+            reply = build_peers.ask(name, {"verb": "tables", "stack": stack.name}, lambda _text: None)
             if reply.get("has_tables") is not None:
                 return bool(reply["has_tables"])
     return None

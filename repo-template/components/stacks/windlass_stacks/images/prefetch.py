@@ -12,7 +12,7 @@ from .. import progress
 from ..builds import builds, peers as build_peers
 from ..builds.work import Report
 from ..definitions import Stack, reserve_of, short_image
-from ..errors import RetryLater, StepError
+from ..errors import OutdatedPeer, RetryLater, StepError
 from ..swarm import helpers
 from . import extra_images, images, pull_plan, pulls
 from .pull_plan import Cause, Failure
@@ -78,15 +78,14 @@ def _ask(name: str, wanted: list[str], report: Report, is_untried: bool = False)
         report(text)
 
     try:
-        # An older copy reads `images` with any verb.
-        result = build_peers.ask(name, {"verb": "pull", "pulls": orders, "is_untried": is_untried, "images": []}, relay)
-    except RetryLater:
+        result = build_peers.ask(name, {"verb": "pull", "pulls": orders, "is_untried": is_untried}, relay)
+    except (RetryLater, OutdatedPeer):
         if has_begun:
             raise
         return False
     if failure := result.get("failure"):
         raise PullError(Failure(**failure | {"cause": Cause(failure["cause"])}))
-    return "failure" in result
+    return True
 
 
 def answer(orders: list[Json], is_untried: bool, report: Report) -> Json:

@@ -8,7 +8,6 @@ from windlass_lib.docker import Json
 
 from ..builds import peers as build_peers
 from ..definitions import Stack, load, load_all, node, stack_names
-from ..errors import StepError
 from ..handover import instances
 from ..storage import consent
 from ..storage.guard import UNMOUNTED
@@ -79,10 +78,7 @@ def on_all_nodes(stack_name: str) -> list[Data]:
     """On those that are up."""
     found = answer(stack_name)["data"]
     for name in sorted({*services.ready_nodes().values()} & {*node().members} - {node().name}):
-        # An older release takes an unknown verb for a query about `images`.
-        reply = build_peers.ask(name, {"verb": "unsaved", "stack": stack_name, "images": []}, lambda _text: None)
-        if "data" not in reply:
-            raise StepError(f"{name} has an older copy of the component stacks. Roll out its update first")
+        reply = build_peers.ask(name, {"verb": "unsaved", "stack": stack_name}, lambda _text: None)
         found += reply["data"]
     return saved_plan.databases_first(list(map(saved_plan.parse, found)))
 

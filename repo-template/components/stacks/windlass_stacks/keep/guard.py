@@ -73,11 +73,8 @@ def sources(spec: Json, volumes: Sequence[str] = (), is_strict: bool = False) ->
     for container, name in containers(spec).items():
         found = {}
         try:
-            # An older release takes an unknown verb for a query about `images`.
-            message = {"verb": "layer", "container": container, "images": []}
+            message = {"verb": "layer", "container": container}
             reply = layer.answer(container) if name == node().name else build_peers.ask(name, message, lambda _text: None)
-            if "findings" not in reply:
-                raise StepError(f"{name} has an older copy of the component stacks. Roll out its update first")
             if not reply.get("is_searched", True):
                 progress.step(keep_plan.warning_of_unsearched(spec, f"Docker on {name} does not use overlay2"))
             found = {entry["path"]: Evidence(entry["evidence"]) for entry in reply["findings"]}

@@ -26,6 +26,5 @@ def _share(stack: Stack) -> dict[str, str]:
 
 
 def _tell(other: str, stack: str, names: dict[str, str]) -> None:
-    # An older release takes an unknown verb for a query about `images`.
     with suppress(StepError):
-        peers.ask(other, {"verb": "secrets", "stack": stack, "names": names, "images": []}, lambda _text: None)
+        peers.ask(other, {"verb": "secrets", "stack": stack, "names": names}, lambda _text: None)

@@ -48,10 +48,7 @@ def _warn(text: str) -> None:
 
 
 def _from_peer(name: str, query: Query) -> Iterator[Json]:
-    # An older release takes an unknown verb for a query about `images`.
-    with build_peers.request(name, {"verb": "logs", "query": asdict(query), "images": []}, lambda _text: None) as (first, stream):
-        if "gaps" not in first:
-            raise StepError("it has an older copy of the component stacks")
+    with build_peers.request(name, {"verb": "logs", "query": asdict(query)}, lambda _text: None) as (first, stream):
         yield first
         while (line := stream.readline()).endswith(b"\n"):
             if "error" in (message := json.loads(line)):

@@ -16,12 +16,9 @@ from . import containers
 def _runs(stack: str, is_ending: bool) -> list[str]:
     found = []
     for name in sorted({*services.ready_nodes().values()} & {*node().members}):
-        # An older release takes an unknown verb for a query about `images`.
-        message = {"verb": "runs", "stack": stack, "is_ending": is_ending, "images": []}
+        message = {"verb": "runs", "stack": stack, "is_ending": is_ending}
         is_here = name == node().name
         reply = containers.answer(stack, is_ending) if is_here else build_peers.ask(name, message, lambda _text: None)
-        if "runs" not in reply:
-            raise StepError(f"{name} runs an earlier release, which cannot list its one-off runs; run `windlass retry`")
         found += [f"the run {run_id} on {name}" for run_id in reply["runs"]]
     return found
 

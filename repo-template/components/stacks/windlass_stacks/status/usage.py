@@ -70,10 +70,7 @@ def _query(name: str, stack: str) -> NodeUsage | None:
     try:
         if name == node().name:
             return measure(stack)
-        # An older release takes an unknown verb for a query about `images`.
-        reply = build_peers.ask(name, {"verb": "usage", "stack": stack, "images": []}, lambda _text: None)
-        if "containers" not in reply:
-            raise StepError("it has an older copy of the component stacks")
+        reply = build_peers.ask(name, {"verb": "usage", "stack": stack}, lambda _text: None)
         return parse(NodeUsage, reply)
     except StepError as error:
         print(f"warning: the containers of {name} are missing: {error}\n", end="", file=sys.stderr)

@@ -12,7 +12,7 @@ from .. import progress
 from ..builds import peers as build_peers
 from ..definitions import Service, node, short_image
 from ..diagnosis import examiner
-from ..errors import ContainerError, RetryLater, StepError
+from ..errors import ContainerError, OutdatedPeer, RetryLater, StepError
 from ..handover import plan as handover_plan, standby
 from ..images import pulls
 from ..keep import plan as keep_plan, saved
@@ -102,12 +102,14 @@ def _save_ended(existing: Json) -> list[Json]:
     used = {task.get("NodeID") for task in docker.find("tasks", service=existing["ID"]) if verdicts.container_id(task)}
     replies = []
     for name in (name for member, name in ready_nodes().items() if member in used):
-        # An older release takes an unknown verb for a query about `images`.
-        message = {"verb": "save", "service": existing["ID"], "images": []}
+        message = {"verb": "save", "service": existing["ID"]}
         try:
             replies.append(
                 saved.answer(existing["ID"]) if name == node().name else build_peers.ask(name, message, progress.follow)
             )
+        except OutdatedPeer:
+            # The roll that updates this component must be able to pass that node.
+            continue
         except RetryLater:
             # A node that no longer has this component cannot answer, and has saved its data when it lost it.
             if name in node().members:

@@ -19,9 +19,6 @@ use crate::queue::{
     Unreadable,
 };
 
-/// Before a letter that was named is looked for again: an older worker, which takes no lock, may
-/// have had it.
-const PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_millis(800)];
 /// The longest wait for the broker to take fetched letters back, and the pause between two counts.
 const TAKING_BACK: Duration = Duration::from_secs(5);
 const COUNT_AGAIN: Duration = Duration::from_millis(10);
@@ -296,19 +293,13 @@ async fn for_each(
     which: Selection,
     deed: Deed,
 ) -> Result<BulkResult, QueueError> {
-    let mut pauses = PAUSES.into_iter();
-    loop {
-        let mut letters = Letters::open(&session, u32::MAX).await?;
-        let done = match &which {
-            Selection::All => all(&session, &mut letters, deed).await,
-            Selection::These(ids) => these(&session, &mut letters, ids, deed).await,
-        };
-        letters.close(&session).await;
-        match (&done, pauses.next()) {
-            (Err(QueueError::Unknown(_)), Some(pause)) => tokio::time::sleep(pause).await,
-            _ => return done,
-        }
-    }
+    let mut letters = Letters::open(&session, u32::MAX).await?;
+    let done = match &which {
+        Selection::All => all(&session, &mut letters, deed).await,
+        Selection::These(ids) => these(&session, &mut letters, ids, deed).await,
+    };
+    letters.close(&session).await;
+    done
 }
 
 /// One after the other as they are read, so that their number does not matter.

@@ -79,7 +79,7 @@ pub(crate) fn plan<'a>(
             AppProposal::new(&options, app, StackSecrets::of(name, change.snapshot()));
         let project = proposal::make(&mut proposal, &mut source, &cluster)?;
         if proposal.missing.is_empty() {
-            let imported = import::run(session, files, &source, &proposal, project)?;
+            let imported = import::run(session, &source, &proposal, project)?;
             return derive_all(files, imported, &source, proposal);
         }
         missing::resolve(&proposal.missing, session.console(), &mut options)?;

@@ -19,8 +19,9 @@ use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::image;
 use crate::app::names::normalized;
 use crate::app::source::paths::{self, PathUse};
+use crate::component_need::ComponentNeed;
 use crate::setup::change::RepoChange;
-use crate::setup::{git, placement};
+use crate::setup::git;
 
 const SEARCHED_COMMITS: &str = "--max-count=200";
 
@@ -95,7 +96,7 @@ pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
     let mut message =
         Message::new(Level::Fine, headline).about("Its variables and data stay as they are.");
     message.about.extend(files.sentences());
-    message.about.extend(about_jobs(&change, defined));
+    message.about.extend(about_jobs(&change, defined)?);
     edit.deliver(
         change,
         &format!("Roll back {} to {version}", edit.name),
@@ -103,20 +104,20 @@ pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
     )
 }
 
-/// An older migration may not understand the newer schema.
-pub(crate) fn about_jobs(change: &RepoChange, stack: &Stack) -> Option<Text> {
+/// Fails unless the nodes can skip the jobs, because an older migration may not understand the
+/// newer schema.
+pub(crate) fn about_jobs(change: &RepoChange, stack: &Stack) -> Result<Option<Text>> {
     let jobs = stack
         .services
         .iter()
         .filter(|(_, it)| it.kind == ServiceKind::Job);
     let jobs = Vec::from_iter(jobs.map(|(name, _)| name));
-    let words = match placement::has_feature(change, "job_history") {
-        true => "The nodes skip these jobs, if they remember having run them for this version: ",
-        false => {
-            "The component stacks is too old to skip jobs. If a variable has changed, these run against the newer data, unless you replace their command until the next release, as with `app set --migrate true`: "
-        }
-    };
-    (!jobs.is_empty()).then(|| Text::told(words).join(Text::list(jobs, 5)).ended())
+    if jobs.is_empty() {
+        return Ok(None);
+    }
+    ComponentNeed::Feature("job_history").require(change.snapshot(), "stacks")?;
+    let words = "The nodes skip these jobs, if they remember having run them for this version: ";
+    Ok(Some(Text::told(words).join(Text::list(jobs, 5)).ended()))
 }
 
 /// The stack in each commit that changed it, oldest first. `limit` is an argument of `git rev-list`.

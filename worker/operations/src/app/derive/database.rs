@@ -31,7 +31,7 @@ pub(super) fn provide(
 }
 
 /// The components of a stack whose database is on the nodes with the role `server`.
-pub(crate) fn components(server: Option<&str>) -> Vec<String> {
+fn components(server: Option<&str>) -> Vec<String> {
     let names: &[&str] = match server {
         None => &["stacks"],
         Some("postgresql") => &["stacks", "postgresql-databases"],

@@ -20,7 +20,6 @@ use anyhow::Result;
 
 use crate::BuiltInFiles;
 use crate::app::compose::{commands, document};
-pub(super) use database::components;
 pub(super) use draft::{Difference, StackDraft};
 pub(super) use placement::place;
 pub(super) use site::leads_to;

@@ -10,7 +10,6 @@ use super::state::StackImport;
 use crate::app::compose::file::{ComposeFile, block, list, literal, map};
 use crate::app::names::relative;
 use crate::app::platform::command;
-use crate::app::source::copy::SourceStorage;
 use crate::app::source::given::AppSource;
 use crate::app::source::paths;
 use crate::setup::yaml_edit::scalar;
@@ -31,8 +30,7 @@ pub(super) fn built(
     dir: &Path,
     dockerfile: &str,
 ) -> Result<ComposeFile> {
-    let is_fetched =
-        !import.git_secrets.is_empty() || matches!(import.copy.storage, SourceStorage::Unsupported);
+    let is_fetched = !import.git_secrets.is_empty();
     let context = if let Some(mut remote) = source.remote.clone().filter(|_| is_fetched) {
         remote.folder = relative(dir, &source.root);
         let names = [&format!("{:.7}", remote.revision), &remote.url];

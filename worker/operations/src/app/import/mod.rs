@@ -14,16 +14,14 @@ use windlass_model::model::compose_syntax::ImageName;
 use windlass_report::report::message::Text;
 
 use super::compose::file::{ComposeFile, literal, map};
-use super::derive::{self, StackDraft};
+use super::derive::StackDraft;
 use super::names::{is_yaml, label, relative};
 use super::proposal::{AppProject, AppProposal};
 use super::source::copy::{FolderCopy, SourceStorage};
 use super::source::given::{AppRecipe, AppSource};
 use super::source::provenance;
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
-use crate::setup::placement;
 use crate::setup::yaml_edit::{self, scalar};
 use state::StackImport;
 
@@ -34,15 +32,13 @@ pub(super) struct ImportedStack<'a> {
 
 pub(super) fn run<'a>(
     session: &'a Checkout,
-    files: &BuiltInFiles,
     source: &AppSource,
     proposal: &AppProposal,
     project: AppProject,
 ) -> Result<ImportedStack<'a>> {
     let (mut import, mut change) = (StackImport::new(proposal)?, RepoChange::open(session)?);
-    let (before, mut with_stacks) = (change.model()?, change.clone());
-    placement::add_components(session, files, &mut with_stacks, derive::components(None))?;
-    import.copy.storage = SourceStorage::of(session.repo(), &with_stacks);
+    let before = change.model()?;
+    import.copy.storage = SourceStorage::Stored(session.repo().to_owned());
     import.copy.exclude(session.repo());
     import.copy.root.clone_from(&source.root);
     import.copy.confined_to = source.remote.as_ref().map(|_| source.root.clone());

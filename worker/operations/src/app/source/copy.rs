@@ -19,8 +19,6 @@ use super::stored;
 use super::stored::BuildSources;
 use crate::app::compose::file::{ComposeFile, context};
 use crate::app::names::{file_name, folder_of};
-use crate::setup::change::RepoChange;
-use crate::setup::placement;
 
 /// They would change how the cluster's repository stores the copy.
 const OF_GIT: [&str; 3] = [".git", ".gitattributes", ".gitmodules"];
@@ -32,17 +30,6 @@ pub(crate) enum SourceStorage {
     Stored(PathBuf),
     #[default]
     Copied,
-    /// The component `stacks` is too old for stored sources.
-    Unsupported,
-}
-
-impl SourceStorage {
-    pub(crate) fn of(cluster: &Path, change: &RepoChange) -> Self {
-        match placement::has_feature(change, "stored_sources") {
-            true => Self::Stored(cluster.to_owned()),
-            false => Self::Unsupported,
-        }
-    }
 }
 
 #[derive(Default)]
@@ -117,9 +104,6 @@ impl FolderCopy {
             (Some(_), SourceStorage::Copied) => {
                 Text::told("the stack has a copy; `--pin` takes their commit instead")
             }
-            (Some(_), SourceStorage::Unsupported) => Text::told(
-                "the components are too old for commits: run `windlass component update`",
-            ),
             (Some(root), SourceStorage::Stored(cluster))
                 if cluster.canonicalize()?.starts_with(&root) =>
             {

@@ -164,13 +164,12 @@ fn maintenance_stores_no_token_and_leaves_nothing_behind() {
 #[test]
 fn an_older_component_is_not_trusted_with_stops_or_skipped_jobs() {
     let cluster = shop();
-    let advice = |cluster: &Cluster| {
-        let told = rollback::about_jobs(&cluster.opened(), &cluster.stack());
-        told.unwrap().plain()
-    };
-    assert!(advice(&cluster).starts_with("The nodes skip"));
+    let advice = |cluster: &Cluster| rollback::about_jobs(&cluster.opened(), &cluster.stack());
+    let told = advice(&cluster).unwrap().unwrap().plain();
+    assert!(told.starts_with("The nodes skip"));
     cluster.write(FEATURES, "{ \"reader\": \"compose\" }");
-    assert!(advice(&cluster).contains("`app set --migrate true`: migrate."));
+    let refusal = advice(&cluster).unwrap_err().to_string();
+    assert!(refusal.contains("windlass component update"), "{refusal}");
     let stopped = cluster.change(|draft| instances::plan_stop(draft, &[], true));
     assert!(format!("{:#}", stopped.unwrap_err()).contains("ignores `x-stopped`"));
 }

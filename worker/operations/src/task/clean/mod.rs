@@ -13,6 +13,7 @@ use windlass_adapters::node::{Nodes, TaskCall};
 use windlass_engine::members::Machines;
 use windlass_model::ids::NodeName;
 use windlass_model::release::{ReleaseTask, TaskStage};
+use windlass_model::snapshot::Snapshot;
 use windlass_report::report::escape::{clean, clean_lines};
 use windlass_report::report::message::Step;
 
@@ -22,6 +23,7 @@ use super::runner::{INTERRUPTED, cancel_on_signals, run_on_node};
 use super::staged;
 use crate::Exit;
 use crate::checkout::Checkout;
+use crate::component_need::ComponentNeed;
 use leftover::{Leftover, LeftoverKind, choose, size};
 
 const TASK: &str = "leftovers";
@@ -55,12 +57,18 @@ pub async fn run(session: &Checkout, options: &CleanOptions) -> Result<ExitCode>
     session.ssh_key().map_err(anyhow::Error::msg)?;
     let nodes = session.nodes(&model)?;
     let catalog = TaskCatalog::read(&nodes, &machines).await;
+    let snapshot = session.snapshot(None)?;
     cancel_on_signals(session)?;
     let mut cleanup = Cleanup {
         session,
         nodes: &nodes,
         tasks: Vec::from_iter(catalog.tasks.iter().filter(|it| it.task.name == TASK)),
-        problems: Vec::from_iter(machines.order.iter().filter_map(|it| skipped(&catalog, it))),
+        problems: Vec::from_iter(
+            machines
+                .order
+                .iter()
+                .filter_map(|it| skipped(&catalog, &snapshot, it)),
+        ),
     };
     let found = Box::pin(cleanup.list()).await;
     if session.cancel.is_cancelled() {
@@ -74,15 +82,17 @@ pub async fn run(session: &Checkout, options: &CleanOptions) -> Result<ExitCode>
     Ok(cleanup.finish())
 }
 
-fn skipped(catalog: &TaskCatalog, node: &NodeName) -> Option<String> {
+fn skipped(catalog: &TaskCatalog, snapshot: &Snapshot, node: &NodeName) -> Option<String> {
     if let Some((_, why)) = catalog.unreachable.iter().find(|(it, _)| it == node) {
         return Some(format!("Skipped: {why}"));
     }
     let mut tasks = catalog.tasks.iter();
     (!tasks.any(|it| it.node == *node && it.task.name == TASK)).then(|| {
-        format!(
-            "Skipped: the components on {node} cannot list their leftovers yet. Run `windlass component update`, and push. If its disk is too full for that, see `windlass help disk-space`."
-        )
+        let why = match ComponentNeed::Key(&["tasks", TASK]).require(snapshot, "base") {
+            Ok(()) => format!("the task `{TASK}` is not rolled out there"),
+            Err(outdated) => outdated.to_string(),
+        };
+        format!("Skipped {node}: {why}. If its disk is too full for a roll, see `windlass help disk-space`.")
     })
 }
 

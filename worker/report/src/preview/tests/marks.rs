@@ -92,7 +92,6 @@ fn a_line_of_a_request_is_never_taken_for_one() {
     let text = comment(&preview, &limits());
     let read = CommentMetadata::read(&text, &cluster()).unwrap();
     assert_eq!((read.head, read.bundle), (own.head, preview.bundle));
-    // Earlier versions take the first line that looks like one.
     assert_eq!(text.matches("<!-- windlass:example").count(), 2, "{text}");
 
     // In other comments of ours such lines count as little.

@@ -45,7 +45,7 @@ impl Deed {
     ) -> anyhow::Result<()> {
         let by = consent.by.to_owned();
         let event = |kind| Event::new(kind, "/page", cluster, consent.id.to_string());
-        // Not `Asked`: an older worker would take that for a retry, and takes this for a push.
+        // Not `Asked`: that kind makes the roll count as a retry, and this one as a push.
         let request = |request| event(EventKind::Moved).with(json!(request));
         let event = match self {
             Self::Look => event(EventKind::Sweep),

@@ -36,7 +36,7 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
     }
     let (before, mut copy) = (model::load_partly(change.snapshot()), FolderCopy::default());
     if args.pin || stack.compose.source("repository").is_some() {
-        copy.storage = SourceStorage::of(session.repo(), &change);
+        copy.storage = SourceStorage::Stored(session.repo().to_owned());
     }
     copy.exclude(session.repo());
     let version = stack.release(session, &mut change, args, &mut copy)?;

@@ -65,7 +65,7 @@ impl FileIntake<'_> {
         let present = paths::used(&self.stack.compose, &cluster.join(&self.stack.folder));
         let mut copy = FolderCopy::default();
         copy.root.clone_from(&self.upstream.root);
-        copy.storage = SourceStorage::of(cluster, self.change);
+        copy.storage = SourceStorage::Stored(cluster.to_owned());
         copy.confined_to = self.upstream.is_cloned.then(|| copy.root.clone());
         copy.exclude(cluster);
         paths::exclude_private(&copy.root.join(&self.upstream.file), self.used, &mut copy);

@@ -69,7 +69,7 @@ pub(super) fn take_over(
     }
     provenance::record_declarations(&mut stack.compose, &root, &dir)?;
     let mut copy = FolderCopy::default();
-    copy.storage = SourceStorage::of(session.repo(), change);
+    copy.storage = SourceStorage::Stored(session.repo().to_owned());
     copy.confined_to = is_cloned.then(|| root.clone());
     copy.exclude(session.repo());
     stack.copy_sources(session, change, &dir, None, &mut copy)?;

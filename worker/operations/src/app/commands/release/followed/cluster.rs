@@ -85,30 +85,16 @@ fn connect(order: &ReleaseOrder) -> Result<()> {
     }
 }
 
-/// The repository of `worker install` belongs to root, so the worker logs in to it. All workers
-/// choose the same node, because pushes to two replicas with 0.5.0's hook could cross.
+/// The repository of `worker install` belongs to root, so the worker logs in to it.
 fn through_node(order: &ReleaseOrder, bare: &Path, key: &Path) -> Result<()> {
     set_ssh(order, key, &fs::read_to_string(bare.join("ssh_config"))?)?;
     set_programs(order, &format!("{AS_ROOT} {NO_WAIT}"))?;
-    let config = git2::Config::open(&bare.join("config"))?;
-    let peers = config.get_string("windlass.peers").unwrap_or_default();
     let hosts = fs::read_to_string(bare.join("known_hosts"))?;
     let own = own_node(&hosts).context(
         "no node has this machine's SSH host key, so the worker cannot log in to its own repository: run the worker on a node, or use a forge",
     )?;
-    let mut nodes = Vec::from_iter(peers.split_whitespace().chain([own]));
-    nodes.sort_unstable();
-    for node in nodes {
-        set(
-            order,
-            "remote.origin.url",
-            &format!("{node}:{}", bare.display()),
-        )?;
-        if node == own || git::run(&order.clone_dir(), &["ls-remote", "origin"]).is_ok() {
-            break;
-        }
-    }
-    Ok(())
+    let url = format!("{own}:{}", bare.display());
+    set(order, "remote.origin.url", &url)
 }
 
 fn own_node(known_hosts: &str) -> Option<&str> {
