@@ -89,6 +89,8 @@ fn example(policy: &str) -> Files {
     let mut files = unpack("tests/compat/dd6744a6/example.tar.gz");
     let components = unpack("worker/catalog/releases/09-0.7.0.tar.gz").into_iter();
     files.extend(components.map(|(path, text)| (format!("components/{path}"), text)));
+    // It refuses to render without an address.
+    files.retain(|path, _| !path.starts_with("components/backup-offsite/"));
     let cluster = files.get_mut("cluster.yaml").unwrap();
     assert!(cluster.contains(POLICY));
     *cluster = cluster.replace(POLICY, policy);
