@@ -64,7 +64,7 @@ group() {
     fi
 }
 group build "to build" gcc make pkg-config git
-group libraries "so that the demo need not compile them" libsqlite3-dev zlib1g-dev
+group libraries "so that the demo need not compile it" zlib1g-dev
 group check "to check configurations as the worker does" \
     bubblewrap haproxy bind9 bind9-utils iptables openssh-server procps
 group secrets "to decrypt the secrets of a repository" age

@@ -26,7 +26,7 @@ impl Clock {
         date.arg("+%Y");
         clock.set("-20y")?;
         let past = Said::of(&mut clock.on(date))?;
-        let now = jiff::Zoned::now().year().to_string();
+        let now = jiff::ZonedDateTime::now().year().to_string();
         anyhow::ensure!(
             past.out.trim() < now.as_str(),
             "scripts/setup.sh installs faketime: {past}"

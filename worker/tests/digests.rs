@@ -62,7 +62,7 @@ const BUILDS: &str = "services:
     build: https://git.example.org/tools.git#0123456789abcdef0123456789abcdef01234567:web
 ";
 
-const CERTIFICATE: &str = "names: [b.example.org, a.example.org]
+const CERTIFICATE: &str = "names: [wiki.example.org, blog.example.org]
 acme: { key: rsa-4096, profile: shortlived }
 ";
 

@@ -138,7 +138,7 @@ pub(super) fn time(flavour: ForgeKind, at: Timestamp) -> Value {
     match flavour {
         ForgeKind::GitHub | ForgeKind::GitLab => json!(at.to_string()),
         ForgeKind::Gitea | ForgeKind::Forgejo => {
-            let zoned = at.to_zoned(TimeZone::fixed(Offset::constant(2)));
+            let zoned = at.to_zoned_datetime(TimeZone::fixed(Offset::constant(2)));
             json!(zoned.strftime("%Y-%m-%dT%H:%M:%S%.f%:z").to_string())
         }
     }

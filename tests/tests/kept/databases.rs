@@ -22,11 +22,7 @@ fn tables(database: &Path) -> Result<BTreeMap<String, Vec<Row>>> {
     for name in names.query_map([], |row| row.get::<_, String>(0))? {
         let name = name?;
         let mut select = connection.prepare(&format!("SELECT * FROM \"{name}\""))?;
-        let columns: Vec<String> = select
-            .column_names()
-            .into_iter()
-            .map(str::to_owned)
-            .collect();
+        let columns: Vec<String> = select.column_names().map(str::to_owned).collect();
         let rows = select.query_map([], |row| {
             let cell = |column: &String| Ok((column.clone(), row.get(column.as_str())?));
             columns.iter().map(cell).collect()

@@ -2,7 +2,7 @@
 //! letters.
 
 use anyhow::bail;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use windlass_adapters::queue::{BulkResult, EventKind, Selection};
 use windlass_operations::console::Console as _;
 use windlass_operations::runtime::runtime;
@@ -72,7 +72,7 @@ async fn execute(
                 &all,
                 limit.is_some(),
                 &output.layout(),
-                &Zoned::now(),
+                &ZonedDateTime::now(),
             ));
         }
         EventCommand::Show { id, .. } => {
@@ -83,7 +83,7 @@ async fn execute(
             let all = events.dead().await?;
             output.result(&all, || match all.is_empty() {
                 true => "No event failed.\n".to_owned(),
-                false => listed(&all, true, &output.layout(), &Zoned::now()),
+                false => listed(&all, true, &output.layout(), &ZonedDateTime::now()),
             })?;
         }
         EventCommand::Dead(DeadCommand::Replay { ids, all, .. }) => {

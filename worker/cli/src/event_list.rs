@@ -1,6 +1,6 @@
 //! Events as people read them: first whether something failed or waits, then what to do, then rows.
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use windlass_adapters::queue::{Content, QueueEntry, QueueState, Unreadable};
 use windlass_report::report::escape::clean_lines;
 use windlass_report::report::message::{Level, Message, Step, Text};
@@ -14,7 +14,12 @@ const NOTHING: &str = "No events are waiting or have failed.";
 
 /// What needs a person, and what waits or is worked on. Events that are done are rows only where
 /// they were asked for.
-pub(super) fn listed(all: &[QueueEntry], with_done: bool, layout: &Layout, now: &Zoned) -> String {
+pub(super) fn listed(
+    all: &[QueueEntry],
+    with_done: bool,
+    layout: &Layout,
+    now: &ZonedDateTime,
+) -> String {
     let is_over = |entry: &&QueueEntry| matches!(entry.state, QueueState::Done | QueueState::Sent);
     let rows: Vec<&QueueEntry> = all
         .iter()
@@ -27,7 +32,7 @@ pub(super) fn listed(all: &[QueueEntry], with_done: bool, layout: &Layout, now: 
     layout.with_details(&summary(all, now), &table)
 }
 
-fn summary(all: &[QueueEntry], now: &Zoned) -> Message {
+fn summary(all: &[QueueEntry], now: &ZonedDateTime) -> Message {
     let of = |state: QueueState| all.iter().filter(move |entry| entry.state == state);
     let dead = of(QueueState::Dead);
     let counts = [
@@ -71,7 +76,7 @@ fn states(counts: impl Iterator<Item = (usize, &'static str, &'static str)>) -> 
 }
 
 /// The newest event that is over; when it ended is not known.
-fn last(all: &[QueueEntry], now: &Zoned) -> Option<String> {
+fn last(all: &[QueueEntry], now: &ZonedDateTime) -> Option<String> {
     let times = all
         .iter()
         .filter_map(|entry| Some((entry.readable()?.time, entry.state)));
@@ -84,7 +89,7 @@ fn last(all: &[QueueEntry], now: &Zoned) -> Option<String> {
     Some(format!("The last event, of {time}, {end}."))
 }
 
-fn table(all: &[&QueueEntry], layout: &Layout, now: &Zoned) -> String {
+fn table(all: &[&QueueEntry], layout: &Layout, now: &ZonedDateTime) -> String {
     let row = |entry: &&QueueEntry| {
         let (kind, cluster, time) = columns(&entry.event);
         let time = time.map(|time| moment(time, now));
@@ -117,7 +122,7 @@ fn columns(content: &Content) -> (&str, &str, Option<Timestamp>) {
 }
 
 pub(super) fn whole(queued: &QueueEntry, layout: &Layout) -> String {
-    let mut text = table(&[queued], layout, &Zoned::now());
+    let mut text = table(&[queued], layout, &ZonedDateTime::now());
     if !queued.why.is_empty() {
         let (tries, why) = (queued.attempts, Text::told(&queued.why));
         let tried = match tries {
@@ -167,7 +172,7 @@ mod tests {
     }
 
     fn said(all: &[QueueEntry], with_done: bool) -> String {
-        let now: Zoned = "2026-12-18T17:19:00+00:00[UTC]".parse().unwrap();
+        let now: ZonedDateTime = "2026-12-18T17:19:00+00:00[UTC]".parse().unwrap();
         listed(all, with_done, &Layout::default(), &now)
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::Serialize;
 use tokio::sync::Mutex;
 use windlass_adapters::node::Nodes;
@@ -107,7 +107,7 @@ pub(super) async fn keep(
             );
             was_late = is_late;
             if let Some(standing) = round.standings.iter().find(|own| !own.is_well()) {
-                let message = report::members::message(standing, &Zoned::now());
+                let message = report::members::message(standing, &ZonedDateTime::now());
                 session.output.wait_for(&message.headline.plain());
             }
             tokio::time::sleep(round.pause).await;
@@ -179,7 +179,7 @@ impl Kept {
                 .iter()
                 .filter(|(own, _)| *own == standing.component);
             let done: Vec<&str> = done.map(|(_, step)| step.as_str()).collect();
-            let mut message = report::members::message(standing, &Zoned::now());
+            let mut message = report::members::message(standing, &ZonedDateTime::now());
             if !done.is_empty() {
                 message
                     .about

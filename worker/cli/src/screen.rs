@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use parking_lot::Mutex;
 use unicode_width::UnicodeWidthChar as _;
 
@@ -169,7 +169,7 @@ fn tick(shared: &Weak<Mutex<State>>) {
 
 /// The local time.
 pub(super) fn time() -> String {
-    Zoned::now().strftime("%H:%M:%S").to_string()
+    ZonedDateTime::now().strftime("%H:%M:%S").to_string()
 }
 
 /// What fits into a line. The last column stays free, because some terminals wrap there.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use tokio::sync::Mutex;
 use windlass_adapters::node::{Nodes, SshTarget};
 use windlass_adapters::probe::NetProber;
@@ -363,7 +363,11 @@ fn text(
         .iter()
         .filter_map(|view| Some((ends(view)?, view)));
     if let Some((until, view)) = ends.min_by_key(|(until, _)| *until) {
-        remarks.push(first_to_end(view.name.as_str(), until, &Zoned::now()));
+        remarks.push(first_to_end(
+            view.name.as_str(),
+            until,
+            &ZonedDateTime::now(),
+        ));
     }
     let tables = StatusTables {
         nodes: facts,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_adapters::store::reports::Report;
@@ -107,7 +107,7 @@ impl BeforeRollback<'_> {
         let Some(report) = self.last_rollback() else {
             return "already".to_owned();
         };
-        when(report.ended, &Zoned::now())
+        when(report.ended, &ZonedDateTime::now())
     }
 
     fn last_rollback(&self) -> Option<&Report> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, bail};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use windlass_adapters::store::traffic::TrafficStore;
 use windlass_operations::component_need::ComponentNeed;
 use windlass_operations::console::Console as _;
@@ -75,7 +75,13 @@ pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Re
         need.require(&*session.snapshot(None)?, "haproxy")?;
     }
     let summary = summary?;
-    let text = || summary.text(named.is_some(), &session.output.layout(), &Zoned::now());
+    let text = || {
+        summary.text(
+            named.is_some(),
+            &session.output.layout(),
+            &ZonedDateTime::now(),
+        )
+    };
     session.output.result(&summary, text)?;
     Ok(if summary.is_complete() {
         best

@@ -214,7 +214,7 @@ async fn show(mut stream: FollowStream, output: &Output, heard: &mut Instant) ->
         match stream.next().await? {
             FollowUpdate::Step(at, line) => {
                 let time = at
-                    .to_zoned(TimeZone::system())
+                    .to_zoned_datetime(TimeZone::system())
                     .strftime("%H:%M:%S")
                     .to_string();
                 output.settle();

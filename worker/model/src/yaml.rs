@@ -63,10 +63,11 @@ pub fn parse<T: DeserializeOwned + JsonSchema>(file: &str, bytes: &[u8]) -> Resu
     value.ok_or_else(Findings::default)
 }
 
-/// Parses a file that a program wrote, with the parser's default rules and its error.
+/// Parses a file that a program wrote, with the parser's default limits and its error.
 pub fn from_str<T: DeserializeOwned>(text: &str) -> Result<T, serde_yaml::Error> {
     let mut value = None::<T>;
-    read_into(&mut value, text, serde_yaml::Options::default(), None)?;
+    let options = serde_yaml::options! { coerce_quoted_scalars: true };
+    read_into(&mut value, text, options, None)?;
     value.ok_or_else(|| serde_yaml::Error::custom("no value was read"))
 }
 

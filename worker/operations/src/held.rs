@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use windlass_adapters::git::checkout;
 use windlass_adapters::secrets::Directories;
 use windlass_adapters::store::reports::Report;
@@ -45,7 +45,7 @@ pub async fn held_commit(
         _ => rendered_holders(snapshot?, session.directories(), observed).await?,
     };
     let rolled = latest.filter(|own| matches!(own.outcome, Outcome::RolledOut { .. }));
-    let since = rolled.map(|report| moment(report.ended, &Zoned::now()));
+    let since = rolled.map(|report| moment(report.ended, &ZonedDateTime::now()));
     Some(HeldCommit {
         commit: commit.to_owned(),
         subject,

@@ -1,11 +1,13 @@
 //! Quotes words of commands that people type or a shell runs.
 
+use windlass_model::shell::shell_quote;
+
 /// A word as a shell takes it.
 pub fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+~@^:,%".contains(c);
     match word.chars().all(is_plain) && !word.is_empty() && !word.starts_with('~') {
         true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
+        false => shell_quote(word),
     }
 }
 

@@ -74,7 +74,7 @@ pub fn merge(
 ) -> Result<MergedText, git2::Error> {
     libgit2::apply();
     let sides = [base, ours, theirs];
-    // libgit2's result then has no buffer, which git2 must not read.
+    // libgit2 would return an empty result instead of an error.
     if sides.iter().any(|bytes| bytes.contains(&0)) {
         return Err(git2::Error::from_str("binary files cannot be merged"));
     }
@@ -84,7 +84,7 @@ pub fn merge(
         input
     });
     let mut options = MergeFileOptions::new();
-    options.our_label(labels[0]).their_label(labels[1]);
+    options.our_label(labels[0])?.their_label(labels[1])?;
     let merged = merge_file(&base, &ours, &theirs, Some(&mut options))?;
     Ok(MergedText {
         text: merged.content().to_vec(),

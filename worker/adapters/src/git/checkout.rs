@@ -8,7 +8,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use git2::{Commit, Index, IndexAddOption, Repository, Tree};
+use git2::{Commit, Index, IndexAddOption, ObjectFormat, Repository, Tree};
 use windlass_model::model::UnreadPaths;
 use windlass_model::snapshot::{MAX_FILE_BYTES, Snapshot, SnapshotEntry};
 
@@ -103,7 +103,7 @@ pub fn snapshot_rev(dir: &Path, rev: &str) -> Result<Snapshot, GitError> {
     libgit2::apply();
     let dir = canonical(dir)?;
     let none = |error: git2::Error| no_commit(rev, &error);
-    let repository = Repository::discover(&dir).map_err(none)?;
+    let repository = repository_for(&dir, rev)?;
     let commit = commit(&repository, rev).map_err(none)?;
     tree::snapshot_of(&repository, &commit, &folder(&repository, &dir)).map_err(none)
 }
@@ -114,7 +114,7 @@ pub fn merged(dir: &Path, base: &str, head: Option<&str>) -> Result<Merged, GitE
     libgit2::apply();
     let dir = canonical(dir)?;
     let of_base = |error: git2::Error| no_commit(base, &error);
-    let repository = Repository::discover(&dir).map_err(of_base)?;
+    let repository = repository_for(&dir, base)?;
     let objects = repository.odb().map_err(of_base)?;
     let _kept = objects
         .add_new_mempack_backend(PREFERRED)
@@ -157,11 +157,17 @@ fn commit<'repo>(repository: &'repo Repository, rev: &str) -> Result<Commit<'rep
     repository.revparse_single(rev)?.peel_to_commit()
 }
 
-fn no_commit(rev: &str, error: &git2::Error) -> GitError {
-    if super::is_of_format(error) {
+/// The repository around `dir`, in which `rev` is to be read.
+fn repository_for(dir: &Path, rev: &str) -> Result<Repository, GitError> {
+    let repository = Repository::discover(dir).map_err(|error| no_commit(rev, &error))?;
+    if repository.object_format() != ObjectFormat::Sha1 {
         let url = "this repository".to_owned();
-        return GitError::Format { url };
+        return Err(GitError::Format { url });
     }
+    Ok(repository)
+}
+
+fn no_commit(rev: &str, error: &git2::Error) -> GitError {
     GitError::NoCommit {
         rev: rev.to_owned(),
         why: error.message().to_owned(),

@@ -78,8 +78,7 @@ impl Versions {
     }
 }
 
-/// `None` for what is no text, too large or perhaps secret. Also for an empty file: merging one may
-/// give a result without a buffer, which git2 must not read.
+/// `None` for what is no text, empty, too large or perhaps secret.
 fn text(repository: &Repository, entry: &IndexEntry) -> Option<String> {
     let is_file = entry.mode & TYPE == REGULAR;
     if !is_file || is_secret(&entry.path) || tree::size_of(repository, entry.id).ok()? > MAX_BYTES {

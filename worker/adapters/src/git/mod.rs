@@ -38,7 +38,7 @@ pub enum GitError {
     /// The transfer was larger than allowed.
     #[error("{url} sent more than {} MiB", .most >> 20)]
     TooMuch { url: String, most: usize },
-    /// libgit2 is built without support for such repositories.
+    /// Commits and stored sources are named by SHA-1 throughout.
     #[error("{url} names its objects by SHA-256, which Windlass cannot read")]
     Format { url: String },
     #[error("{url} has no branch {branch:?}")]
@@ -53,11 +53,6 @@ pub enum GitError {
     Untrusted { commit: String, why: String },
     #[error("cannot read {path}: {why}")]
     Unreadable { path: String, why: String },
-}
-
-/// libgit2 has no code for this. Its text is "unknown object format".
-fn is_of_format(error: &git2::Error) -> bool {
-    error.message().contains("object format")
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::process::Stdio;
 
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
+use windlass_model::shell::shell_quote;
 
 /// A request is the line `MARK SIZE COMMAND`, then SIZE bytes of input. The reply is the command's
 /// standard error, its standard output and its exit status, each followed by the line `MARK`. It is
@@ -61,7 +62,7 @@ impl CommandLoop {
     /// Only a loop whose reply was read to its end can be used again.
     pub(super) async fn run(mut self, argv: &[&str], stdin: &[u8]) -> io::Result<(Printed, Self)> {
         let mark = uuid::Uuid::new_v4().to_string();
-        let words = Vec::from_iter(argv.iter().map(|word| quoted(word))).join(" ");
+        let words = Vec::from_iter(argv.iter().map(|word| shell_quote(word))).join(" ");
         let words = words.replace('\n', r#"'"$nl"'"#);
         let line = format!("{mark} {} {words}\n", stdin.len());
         let request = [line.as_bytes(), stdin].concat();
@@ -100,10 +101,6 @@ async fn reply(replies: &mut BufReader<ChildStdout>, mark: &str) -> Option<[Vec<
         part.truncate(part.len() - end.len());
     }
     Some(parts)
-}
-
-pub(super) fn quoted(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

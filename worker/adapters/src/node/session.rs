@@ -15,8 +15,9 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, DuplexStream
 use tokio::process::Command;
 use tokio::sync::Semaphore;
 use windlass_model::ids::NodeName;
+use windlass_model::shell::shell_quote;
 
-use super::command_loop::{CommandLoop, LOOP_COMMAND, Printed, quoted};
+use super::command_loop::{CommandLoop, LOOP_COMMAND, Printed};
 use super::jump::JumpDial;
 use super::master::Master;
 use super::refusal::{refused, with_sources};
@@ -146,7 +147,7 @@ impl Connection {
         ssh.args(["-F", "/dev/null", "-o", "ProxyCommand=false"]);
         ssh.args(["-o", "BatchMode=yes", "-o", "LogLevel=QUIET", "-e", "none"]);
         ssh.args([if terminal { "-t" } else { "-T" }, "--", "node"]);
-        ssh.args(argv.iter().map(|word| quoted(word)));
+        ssh.args(argv.iter().map(|word| shell_quote(word)));
         ssh
     }
 

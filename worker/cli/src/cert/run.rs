@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use windlass_adapters::probe::NetProber;
 use windlass_model::acme::places;
 use windlass_model::finding::Findings;
@@ -73,7 +73,7 @@ impl CertCommands<'_> {
             CertCommand::List { look, .. } => {
                 let views = self.views(!look.no_probe).await?;
                 self.output.result(&views, || {
-                    let (layout, now) = (self.output.layout(), Zoned::now());
+                    let (layout, now) = (self.output.layout(), ZonedDateTime::now());
                     let table = match views.is_empty() {
                         true => String::new(),
                         false => certificates::table(&views, &now),
@@ -88,7 +88,7 @@ impl CertCommands<'_> {
                 views.retain(|view| view.name == name);
                 let view = views.first().context("it is gone")?;
                 self.output.result(view, || {
-                    certificates::whole(view, &self.output.layout(), &Zoned::now())
+                    certificates::whole(view, &self.output.layout(), &ZonedDateTime::now())
                 })?;
                 Ok(exit(&views))
             }
@@ -101,7 +101,7 @@ impl CertCommands<'_> {
                 let text = put_off.map_or_else(
                     || self.described(&format!("{name} is being renewed."), &name),
                     |put_off| {
-                        let message = put_off.message(&name, &Zoned::now());
+                        let message = put_off.message(&name, &ZonedDateTime::now());
                         self.output.layout().message(&message)
                     },
                 );
@@ -261,7 +261,7 @@ fn exit(views: &[CertificateView]) -> Exit {
 }
 
 fn planned(views: &[CertificateView], layout: &Layout) -> String {
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     let due = views.iter();
     let due = due.filter(|view| view.due.as_ref().is_some_and(|due| due.now));
     let due: Vec<CertificateView> = due.cloned().collect();

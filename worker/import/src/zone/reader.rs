@@ -5,10 +5,11 @@ use std::fmt;
 
 use windlass_model::model::RecordType;
 use windlass_model::model::names::{DomainName, is_under};
+use windlass_model::model::rdata::soa::seconds;
 
 use super::generate;
 use super::lexer::{ZoneEntry, ZoneLexer};
-use super::values::{absolute, canonical, name_fields, seconds, strings};
+use super::values::{absolute, canonical, name_fields, strings};
 use crate::notes::ImportNote;
 use crate::sources::{ImportError, ImportSources, InputFile, InputLine, MAX_INPUT_BYTES};
 

@@ -7,6 +7,7 @@ use std::net::Ipv6Addr;
 use windlass_model::model::RecordType;
 use windlass_model::model::derive::spellings;
 use windlass_model::model::rdata::quoted;
+use windlass_model::model::rdata::soa::seconds;
 
 /// Each byte of a word, and whether it was escaped.
 fn unescaped(word: &str) -> Result<Vec<(u8, bool)>, String> {
@@ -58,31 +59,6 @@ pub(super) fn absolute(word: &str, origin: &str) -> Result<String, String> {
         name.extend([".", origin.trim_start_matches('.')]);
     }
     Ok(name)
-}
-
-/// `3600`, `1H` or `1w2d`.
-pub(super) fn seconds(word: &str) -> Option<u32> {
-    if !word.starts_with(|c: char| c.is_ascii_digit()) {
-        return None;
-    }
-    if let Ok(seconds) = word.parse() {
-        return Some(seconds);
-    }
-    word.to_ascii_lowercase()
-        .split_inclusive(|c: char| !c.is_ascii_digit())
-        .try_fold(0_u32, |sum, part| {
-            let units = [
-                ('s', 1),
-                ('m', 60),
-                ('h', 3600),
-                ('d', 86400),
-                ('w', 604_800),
-            ];
-            let (digits, unit) = units
-                .into_iter()
-                .find_map(|(letter, unit)| Some((part.strip_suffix(letter)?, unit)))?;
-            sum.checked_add(digits.parse::<u32>().ok()?.checked_mul(unit)?)
-        })
 }
 
 /// Which words of a value are names, and so depend on `$ORIGIN`.
@@ -160,12 +136,7 @@ pub(super) fn canonical(
 /// RFC 3597.
 fn generic(kind: RecordType, length: &str, digits: &str) -> Option<String> {
     let length = usize::from(length.parse::<u16>().ok()?);
-    if digits.len() != 2 * length {
-        return None;
-    }
-    let bytes: Option<Vec<u8>> = (0..length)
-        .map(|index| u8::from_str_radix(digits.get(2 * index..2 * index + 2)?, 16).ok())
-        .collect();
+    let bytes = hex::decode(digits).ok().filter(|it| it.len() == length);
     spellings(kind, &bytes?).into_iter().next()
 }
 

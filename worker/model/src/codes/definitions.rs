@@ -12,7 +12,7 @@ super::codes! {
     DUPLICATE_KEY = "WL105", "a duplicate key",
         "YAML parsers disagree on which of the two wins, so one value would be lost silently. Keep one.";
     NOT_TEXT = "WL106", "a file is not exactly one text document",
-        "A definition is one YAML document in UTF-8, or in UTF-16 or UTF-32 with a byte order mark. Other encodings cannot be told apart, so save the file as UTF-8. An empty file defines nothing: delete it instead. A script that `.gitattributes` marks `-text` keeps its Windows line endings, and no node could run it.";
+        "A definition is one YAML document in UTF-8, or in UTF-16 with a byte order mark. Other encodings are refused, so save the file as UTF-8. An empty file defines nothing: delete it instead. A script that `.gitattributes` marks `-text` keeps its Windows line endings, and no node could run it.";
     TOO_MUCH = "WL107", "a size, depth or count limit is exceeded",
         "Definitions come from Git and may be hostile, so what is read is bounded: file size, total size, number of files, depth, nodes and aliases. Split the file, or generate less.";
     NOT_A_FILE = "WL108", "a symbolic link, a submodule or a Git LFS pointer",

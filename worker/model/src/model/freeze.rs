@@ -4,7 +4,7 @@
 use jiff::civil::{Time, Weekday};
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::{TimeZone, TimeZoneDatabase};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -19,8 +19,8 @@ pub struct Freeze {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Window {
     Once {
-        from: Zoned,
-        until: Zoned,
+        from: ZonedDateTime,
+        until: ZonedDateTime,
     },
     Weekly {
         from: Moment,
@@ -121,7 +121,7 @@ impl Freeze {
         match &self.window {
             Window::Once { from, until } => from.timestamp() <= now && now < until.timestamp(),
             Window::Weekly { from, until, zone } => {
-                let local = now.to_zoned(zone.clone());
+                let local = now.to_zoned_datetime(zone.clone());
                 let moment = Moment {
                     day: local.weekday(),
                     time: local.time(),
@@ -173,10 +173,10 @@ const DAYS: [(&str, Weekday); 7] = [
     ("sun", Weekday::Sunday),
 ];
 
-fn zoned(text: &str) -> Result<Zoned, String> {
+fn zoned(text: &str) -> Result<ZonedDateTime, String> {
     static PARSER: DateTimeParser = DateTimeParser::new();
     PARSER
-        .parse_zoned_with(&TimeZoneDatabase::bundled(), text)
+        .parse_zoned_datetime_with(&TimeZoneDatabase::bundled(), text)
         .map_err(|_| {
             format!("{text:?} is not a time with a zone: write `2026-12-24T00:00[Europe/London]`")
         })

@@ -43,8 +43,8 @@ pub fn is_fingerprint(id: &str) -> bool {
 }
 
 fn text_of(snapshot: &Snapshot) -> String {
-    let text = String::from_utf8_lossy(snapshot.file(FILE).unwrap_or_default());
-    text.trim_start_matches('\u{feff}').to_owned()
+    let (text, ..) = encoding_rs::UTF_8.decode(snapshot.file(FILE).unwrap_or_default());
+    text.into_owned()
 }
 
 /// Each list item with its line's number. `None` stands for one that cannot be read.

@@ -3,52 +3,24 @@
 
 use std::borrow::Cow;
 
+use encoding_rs::UTF_8;
+
 use crate::finding::Location;
 
-const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
-
-/// The bytes as UTF-8 without a byte order mark and with LF. What is not text stays as it is.
+/// The bytes as UTF-8 without a byte order mark and with LF. What is not text stays as it is. That
+/// includes UTF-32, which has zeros also where it is decoded as UTF-16.
 pub fn as_text(bytes: &[u8]) -> Cow<'_, [u8]> {
-    if let Some(wide) = wide(bytes).filter(|text| is_text(text.as_bytes())) {
-        let text = wide.trim_start_matches('\u{feff}');
-        return Cow::Owned(with_lf(text.as_bytes()));
-    }
-    let mut text = bytes;
-    while let Some(rest) = text.strip_prefix(UTF8_MARK) {
-        text = rest;
-    }
-    let is_plain = text.len() == bytes.len() && memchr::memchr(b'\r', text).is_none();
+    // A byte order mark overrides the encoding. Some tools add one mark at each save.
+    let (decoded, _, is_malformed) = UTF_8.decode(bytes);
+    let text = match is_malformed {
+        true => bytes,
+        false => decoded.trim_start_matches('\u{feff}').as_bytes(),
+    };
+    let is_plain = text == bytes && memchr::memchr(b'\r', text).is_none();
     if is_plain || !is_text(text) {
         return Cow::Borrowed(bytes);
     }
     Cow::Owned(with_lf(text))
-}
-
-/// The text of a file whose byte order mark names UTF-16 or UTF-32.
-fn wide(bytes: &[u8]) -> Option<String> {
-    match bytes {
-        [0xff, 0xfe, 0, 0, ..] => utf32(bytes, u32::from_le_bytes),
-        [0, 0, 0xfe, 0xff, ..] => utf32(bytes, u32::from_be_bytes),
-        [0xff, 0xfe, ..] => utf16(bytes, u16::from_le_bytes),
-        [0xfe, 0xff, ..] => utf16(bytes, u16::from_be_bytes),
-        _ => None,
-    }
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
-    let (units, []) = bytes.as_chunks() else {
-        return None;
-    };
-    let chars = char::decode_utf16(units.iter().copied().map(unit));
-    chars.map(Result::ok).collect()
-}
-
-fn utf32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Option<String> {
-    let (units, []) = bytes.as_chunks() else {
-        return None;
-    };
-    let units = units.iter().copied().map(unit);
-    units.map(char::from_u32).collect()
 }
 
 /// Stricter than Git, because a changed byte breaks a key or an image. A script is text in any
@@ -121,16 +93,14 @@ mod tests {
         let text = "grüße 🙂\n\nend\n";
         let marked = format!("\u{feff}{}", text.replace('\n', "\r\n"));
         let units = || marked.encode_utf16();
-        let chars = || marked.chars().map(u32::from);
-        let saved: [Vec<u8>; 8] = [
+        let saved: [Vec<u8>; 7] = [
             text.into(),
             text.replace('\n', "\r").into(),
             text.replace('\n', "\r\r\n").into(),
             marked.clone().into(),
+            format!("\u{feff}{marked}").into(),
             units().flat_map(u16::to_le_bytes).collect(),
             units().flat_map(u16::to_be_bytes).collect(),
-            chars().flat_map(u32::to_le_bytes).collect(),
-            chars().flat_map(u32::to_be_bytes).collect(),
         ];
         for bytes in saved {
             assert_eq!(as_text(&bytes), text.as_bytes(), "{bytes:?}");

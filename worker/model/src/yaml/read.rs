@@ -44,7 +44,10 @@ pub(super) fn options() -> Options {
     serde_yaml::options! {
         strict_booleans: true,
         duplicate_keys: DuplicateKeyPolicy::Error,
-        reject_tagged_field_names: true,
+        // `port: "80"` is a number where the type asks for one.
+        coerce_quoted_scalars: true,
+        // `0XFF` is a text, as in YAML 1.2.
+        lowercase_radix_prefixes_only: true,
         budget: serde_yaml::budget! {
             max_depth: MAX_DEPTH,
             max_nodes: MAX_NODES,

@@ -110,6 +110,17 @@ fn every_kind_of_mistake_has_its_code_and_place() {
     assert_eq!(refused(b""), ("WL106", 0, 0));
 }
 
+/// Its little-endian byte order mark begins like that of UTF-16.
+#[test]
+fn utf_32_is_refused() {
+    for unit in [u32::to_le_bytes, u32::to_be_bytes] {
+        let chars = "\u{feff}port: 1\r\n".chars().map(u32::from);
+        let bytes = Vec::from_iter(chars.flat_map(unit));
+        assert_eq!(*as_text(&bytes), *bytes);
+        assert_eq!(refused(&bytes), ("WL106", 1, 1));
+    }
+}
+
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[expect(dead_code)]
@@ -266,6 +277,29 @@ fn a_kind_reading_keeps_values_and_places() {
     )
     .unwrap();
     assert_eq!((whole.parts[0].column, whole.parts[0].port.column), (8, 16));
+}
+
+#[test]
+fn quotes_do_not_hide_a_number_or_a_switch() {
+    let text = "port: \"80\"\non: 'true'\n";
+    let things: [Thing; 2] = [
+        parse("x.yaml", text.as_bytes()).unwrap(),
+        from_str(text).unwrap(),
+    ];
+    for thing in things {
+        assert_eq!((thing.port, thing.on), (80, true));
+    }
+}
+
+#[test]
+fn unusual_numbers_keep_their_text() {
+    let long = "123456789012345678901234";
+    for value in [long, &format!("-{long}"), "1_000", "0440", "0XFF"] {
+        let tree = as_tree("x.yaml", format!("a: {value}\n").as_bytes()).unwrap();
+        assert_eq!(tree.get("a").unwrap().text(), Some(value));
+    }
+    let free: serde_json::Value = parse("x.yaml", b"a: 0XFF\n").unwrap();
+    assert_eq!(free["a"], "0XFF");
 }
 
 #[test]

@@ -243,6 +243,12 @@ impl<'de> Deserialize<'de> for Tree {
             fn visit_u64<E>(self, value: u64) -> Result<Tree, E> {
                 Ok(Tree::Plain(value.to_string()))
             }
+            fn visit_i128<E>(self, value: i128) -> Result<Tree, E> {
+                Ok(Tree::Plain(value.to_string()))
+            }
+            fn visit_u128<E>(self, value: u128) -> Result<Tree, E> {
+                Ok(Tree::Plain(value.to_string()))
+            }
             fn visit_f64<E>(self, value: f64) -> Result<Tree, E> {
                 Ok(Tree::Plain(value.to_string()))
             }

@@ -65,7 +65,7 @@ pub fn as_tree(file: &str, bytes: &[u8]) -> Result<Written, Box<Finding>> {
     let text = between_values(text(file, &bytes)?);
     let mut options = options();
     options.leading_zero_numbers_as_strings = true;
-    options.underscored_numbers_as_strings = true;
+    options.allow_numeric_underscores = false;
     options.non_finite_float_policy = NonFiniteFloatPolicy::PassThrough;
     match serde_yaml::from_str_with_options(&text, options) {
         Ok(parsed) => Ok(convert(parsed, &text)),

@@ -99,10 +99,7 @@ fn verify(tarball: &Path, content: &[u8]) -> Result<()> {
     let (listed, _) = checksums(&text)
         .find(|(_, name)| tarball.ends_with(name))
         .with_context(|| format!("{} does not list {}", list.display(), tarball.display()))?;
-    let digest: String = Sha256::digest(content)
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
+    let digest = hex::encode(Sha256::digest(content));
     ensure!(
         digest.eq_ignore_ascii_case(listed),
         "{} does not match its checksum in {CHECKSUMS}: copy it again",

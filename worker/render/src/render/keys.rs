@@ -39,9 +39,8 @@ pub(super) fn keys(inputs: &Inputs<'_>, folder: &Folder) -> Arc<Named> {
 }
 
 fn read(inputs: &Inputs<'_>, path: &str) -> Option<String> {
-    let text = String::from_utf8_lossy(inputs.snapshot.file(path)?);
-    let text = text.trim_start_matches('\u{feff}').trim();
-    Some(text.replace("\r\n", "\n"))
+    let (text, ..) = encoding_rs::UTF_8.decode(inputs.snapshot.file(path)?);
+    Some(text.trim().replace("\r\n", "\n"))
 }
 
 /// 32 bytes in base64, and others for each key: programs refuse two peers with the same.

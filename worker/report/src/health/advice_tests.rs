@@ -56,7 +56,7 @@ pub(super) fn facts(standings: Vec<Standing>) -> HealthFacts {
     let mut topology = HealthTopology::new(model, &components, BTreeMap::new());
     topology.order = vec![node("vps1")];
     HealthFacts {
-        now: fixtures::now().to_zoned(TimeZone::UTC),
+        now: fixtures::now().to_zoned_datetime(TimeZone::UTC),
         topology: Arc::new(topology),
         roller: RolledBy::Worker,
         observed: Observed {

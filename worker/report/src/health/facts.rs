@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use windlass_engine::members::{Standing, Wait, Watched};
 use windlass_engine::observed::{NodeObservation, Observed, StateReply};
 use windlass_model::ids::{ComponentName, NodeName};
@@ -20,7 +20,7 @@ use crate::report::status::RolledBy;
 
 #[derive(Debug, Clone)]
 pub struct HealthFacts {
-    pub now: Zoned,
+    pub now: ZonedDateTime,
     pub topology: Arc<HealthTopology>,
     pub roller: RolledBy,
     pub observed: Observed,

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use windlass_model::ids::NodeName;
 
 use super::diagnosis::{AlertDelay, Diagnosis, HealthReport};
@@ -184,7 +184,7 @@ impl AlertTracker {
 
 impl TrackedAlert {
     /// Silenced until it opens, and while the checks do not find it.
-    pub fn alert(&self, now: &Zoned) -> Alert {
+    pub fn alert(&self, now: &ZonedDateTime) -> Alert {
         let found = self.diagnosis.alert.clone();
         let seen = format!("First seen {}.", when(self.since, now));
         Alert {

@@ -1,6 +1,6 @@
 //! How components with members stand, and what a person can do about it.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use windlass_engine::members::{JobKind, Standing, Wait};
 use windlass_model::ids::NodeName;
 
@@ -16,7 +16,7 @@ fn list(nodes: &[NodeName]) -> String {
     Text::list(nodes.iter().map(NodeName::as_str), MOST).plain()
 }
 
-pub fn message(standing: &Standing, now: &Zoned) -> Message {
+pub fn message(standing: &Standing, now: &ZonedDateTime) -> Message {
     let level = match standing {
         _ if standing.is_well() => Level::Fine,
         _ if standing.is_down() => Level::Trouble,
@@ -39,7 +39,7 @@ pub fn message(standing: &Standing, now: &Zoned) -> Message {
     message
 }
 
-pub(crate) fn failures(standing: &Standing, now: &Zoned) -> Vec<Step> {
+pub(crate) fn failures(standing: &Standing, now: &ZonedDateTime) -> Vec<Step> {
     let steps = standing.failed.iter().flat_map(|failed| {
         let again = failed.again.map_or_else(
             || "the worker or `windlass roll` retries it".to_owned(),
@@ -66,7 +66,7 @@ pub fn answers(standing: &Standing) -> Vec<String> {
         .collect()
 }
 
-pub(crate) fn headline(standing: &Standing, now: &Zoned) -> String {
+pub(crate) fn headline(standing: &Standing, now: &ZonedDateTime) -> String {
     let name = &standing.component;
     let members = |is_in: bool| -> Vec<NodeName> {
         let chosen = standing

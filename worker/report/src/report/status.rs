@@ -7,7 +7,7 @@ mod node_stand;
 mod steps;
 mod went_back;
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 pub use facts::{ClusterFacts, LastRoll, RolledBy};
 pub use held_commit::{HeldCommit, holders};
@@ -300,7 +300,7 @@ fn digits(commit: &str) -> String {
 }
 
 /// The certificate that ends first.
-pub fn first_to_end(certificate: &str, until: Timestamp, now: &Zoned) -> Text {
+pub fn first_to_end(certificate: &str, until: Timestamp, now: &ZonedDateTime) -> Text {
     let when = when(until, now);
     let text = match until > now.timestamp() {
         true => format!("The first certificate to expire is {certificate}, {when}."),

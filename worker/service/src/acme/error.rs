@@ -106,7 +106,11 @@ fn retry_time(detail: &str) -> Option<Timestamp> {
     let (_, after) = detail.split_once("retry after ")?;
     let (time, _) = after.split_once(" UTC")?;
     let time = jiff::civil::DateTime::strptime("%Y-%m-%d %H:%M:%S", time).ok()?;
-    Some(time.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp())
+    Some(
+        time.to_zoned_datetime(jiff::tz::TimeZone::UTC)
+            .ok()?
+            .timestamp(),
+    )
 }
 
 /// A problem document as text: on one line, and of limited length.

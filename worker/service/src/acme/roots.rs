@@ -4,6 +4,7 @@
 
 use std::path::PathBuf;
 
+use pem::{EncodeConfig, LineEnding};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use windlass_model::model::Model;
@@ -36,15 +37,13 @@ impl CertificateFiles {
         let before = self.roots();
         let mut roots = named.to_owned();
         let issuers = self.issuers();
-        for root in pem_blocks(&before).filter(|root| !named.contains(root)) {
-            let der = CertificateDer::from_pem_slice(root.as_bytes()).ok();
-            let is_needed = der.is_some_and(|der| {
-                let root = X509Certificate::from_der(&der);
-                root.is_ok_and(|(_, root)| issuers.contains(&root.subject().as_raw().to_vec()))
-            });
-            if is_needed {
-                roots.push_str(root);
-                roots.push('\n');
+        let current = pem::parse_many(named).unwrap_or_default();
+        let with_lf = EncodeConfig::new().set_line_ending(LineEnding::LF);
+        for root in pem::parse_many(&before).unwrap_or_default() {
+            let is_needed = X509Certificate::from_der(root.contents())
+                .is_ok_and(|(_, root)| issuers.contains(&root.subject().as_raw().to_vec()));
+            if is_needed && !current.contains(&root) {
+                roots.push_str(&pem::encode_config(&root, with_lf));
             }
         }
         if roots == before {
@@ -71,12 +70,6 @@ impl CertificateFiles {
         });
         last.collect()
     }
-}
-
-fn pem_blocks(text: &str) -> impl Iterator<Item = &str> {
-    const END: &str = "-----END CERTIFICATE-----";
-    let blocks = text.split_inclusive(END).map(str::trim);
-    blocks.filter(|block| block.ends_with(END))
 }
 
 #[cfg(test)]

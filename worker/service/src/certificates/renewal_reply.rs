@@ -1,6 +1,6 @@
 //! The reply to an operator who asks for a renewal: the worker orders now, or why it waits.
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use windlass_model::acme::{OrderFailure, OrderHistory, due};
 use windlass_model::model::names::Label;
 use windlass_report::report::message::{Level, Message, Step, Text};
@@ -48,7 +48,7 @@ impl CertificateManager {
 }
 
 impl PutOff {
-    pub fn message(&self, name: &Label, now: &Zoned) -> Message {
+    pub fn message(&self, name: &Label, now: &ZonedDateTime) -> Message {
         let at = moment(self.at, now);
         let headline = format!("{name} waits until {at}, because the last attempt failed.");
         let message = Message::new(Level::Attention, headline);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use windlass_model::acme::DueReason;
 use windlass_model::acme::served::{Served, ServedStatus, time_left};
 use windlass_model::ids::NodeName;
@@ -17,7 +17,7 @@ use windlass_report::report::times::{moment, when};
 use super::view::{CertificateSource, CertificateView, DueView};
 
 /// Which certificate ends first, which nodes do not serve what they should, and what to do.
-pub fn summary(views: &[CertificateView], now: &Zoned) -> Message {
+pub fn summary(views: &[CertificateView], now: &ZonedDateTime) -> Message {
     let used = views.iter().filter_map(|view| Some((ends(view)?, view)));
     let first = used.min_by_key(|(until, _)| *until);
     let findings = views.iter().flat_map(|view| &view.findings);
@@ -75,7 +75,7 @@ pub(crate) fn ends(view: &CertificateView) -> Option<Timestamp> {
 }
 
 /// A table, one certificate a line.
-pub fn table(views: &[CertificateView], now: &Zoned) -> String {
+pub fn table(views: &[CertificateView], now: &ZonedDateTime) -> String {
     let row = |view: &CertificateView| {
         [
             view.name.to_string(),
@@ -90,12 +90,12 @@ pub fn table(views: &[CertificateView], now: &Zoned) -> String {
 }
 
 /// "30 December, 11 days".
-fn left(until: Timestamp, now: &Zoned) -> String {
+fn left(until: Timestamp, now: &ZonedDateTime) -> String {
     let left = time_left(until, now.timestamp());
     format!("{}, {left}", moment(until, now))
 }
 
-pub(crate) fn next_order(view: &CertificateView, now: &Zoned) -> String {
+pub(crate) fn next_order(view: &CertificateView, now: &ZonedDateTime) -> String {
     match (&view.due, view.origin) {
         (Some(due), _) => next(due, now),
         (None, CertificateSource::File) => format!("none: replace {}.pem before", view.name),
@@ -105,7 +105,7 @@ pub(crate) fn next_order(view: &CertificateView, now: &Zoned) -> String {
 }
 
 /// "20 November, from letsencrypt".
-fn next(due: &DueView, now: &Zoned) -> String {
+fn next(due: &DueView, now: &ZonedDateTime) -> String {
     let at = match due.now {
         true => "now".to_owned(),
         false => moment(due.at, now),
@@ -146,12 +146,12 @@ pub(crate) fn served(all: &[Served]) -> String {
 }
 
 /// One certificate with all details.
-pub fn whole(view: &CertificateView, layout: &Layout, now: &Zoned) -> String {
+pub fn whole(view: &CertificateView, layout: &Layout, now: &ZonedDateTime) -> String {
     let message = summary(std::slice::from_ref(view), now);
     layout.with_details(&message, &details(view, now))
 }
 
-fn details(view: &CertificateView, now: &Zoned) -> String {
+fn details(view: &CertificateView, now: &ZonedDateTime) -> String {
     let mut text = String::new();
     let mut line = |what: &str, value: &str| {
         _ = writeln!(text, "{what:<12} {}", clean(&value.replace('\n', " ")));

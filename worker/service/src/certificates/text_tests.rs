@@ -4,7 +4,7 @@ use windlass_model::finding::Finding;
 use super::*;
 use crate::certificates::fixture::{defined, in_use, served_by};
 
-fn now() -> Zoned {
+fn now() -> ZonedDateTime {
     "2026-12-18T17:19:00+00:00[UTC]".parse().unwrap()
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use windlass_adapters::store::latest_roll::ROLLBACK;
 use windlass_adapters::store::reports::Report;
 use windlass_adapters::store::{Store, StoreError};
@@ -135,7 +135,7 @@ impl HistoryDigest {
             commit: report.commit.clone(),
             subject: title.unwrap_or(&report.subject).clone(),
             nodes: nodes.cloned().collect(),
-            since: self.since.map(|since| moment(since, &Zoned::now())),
+            since: self.since.map(|since| moment(since, &ZonedDateTime::now())),
         })
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 use windlass_adapters::node::Nodes;
@@ -177,7 +177,7 @@ impl Lookout {
     /// Once for each change. The health monitor decides what is an alert.
     fn tell(&mut self, standing: &Standing) {
         let (cluster, component) = (&self.deployer.reconciler.cluster, &standing.component);
-        let state = report::members::message(standing, &Zoned::now())
+        let state = report::members::message(standing, &ZonedDateTime::now())
             .headline
             .plain();
         if self.told.insert(component.clone(), state.clone()).as_ref() != Some(&state) {

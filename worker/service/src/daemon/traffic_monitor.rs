@@ -254,7 +254,7 @@ impl TrafficMonitor {
                     incident: incident.clone(),
                 };
                 if known.is_none() {
-                    let headline = alert.alert(&jiff::Zoned::now()).message.headline;
+                    let headline = alert.alert(&jiff::ZonedDateTime::now()).message.headline;
                     tracing::error!(%cluster, "alert: {}", headline.plain());
                 }
                 self.view.recovered.remove(name);

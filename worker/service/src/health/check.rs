@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use tokio::sync::Mutex;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::probe::NetProber;
@@ -64,7 +64,7 @@ impl HealthCheck<'_> {
             .boxed(),
         );
         HealthFacts {
-            now: Zoned::now(),
+            now: ZonedDateTime::now(),
             topology: Arc::clone(self.topology),
             roller: self.roller,
             observed: with_members,

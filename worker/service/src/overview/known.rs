@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::clusters::ClusterRecord;
 use windlass_adapters::store::latest_roll::ROLLBACK;
@@ -31,7 +31,7 @@ const RECENT: SignedDuration = SignedDuration::from_hours(1);
 #[derive(Debug, Clone)]
 pub struct KnownCluster {
     pub cluster: ClusterName,
-    pub now: Zoned,
+    pub now: ZonedDateTime,
     pub record: ClusterRecord,
     /// The latest report; in the place of one that only repeats a rollback, that rollback's.
     pub latest: Option<Report>,
@@ -49,7 +49,7 @@ impl KnownCluster {
         let store = &api.store;
         let rolling = api.live.trace(cluster);
         let mut latest = store.reports(Some(cluster), 1).await?.pop();
-        let now = Zoned::now();
+        let now = ZonedDateTime::now();
         let refused_rollback = latest.take_if(|own| own.is_refused_rollback());
         if refused_rollback.is_some() {
             let earlier = store.reports(Some(cluster), LOOK_BACK).await?;

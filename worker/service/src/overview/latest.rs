@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::{Attempt, AttemptPhase, NodeState, Observed};
 use windlass_engine::outcome::Outcome;
@@ -93,7 +93,7 @@ pub fn refusal(report: &Report) -> Option<Step> {
     if report.trigger == "rollback" || report.outcome.was_called_off() {
         return None;
     }
-    let when = when(report.ended, &Zoned::now());
+    let when = when(report.ended, &ZonedDateTime::now());
     let text = Text::commit(&report.commit, &report.subject);
     let text = text.words(format!(
         " was not rolled out {when}. See whether it can be:"

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use serde_json::json;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::observed::NodeObservation;
@@ -61,7 +61,7 @@ fn model() -> Arc<Model> {
 fn checked(nodes: &ClusterFacts, checks: u32) -> Arc<HealthSnapshot> {
     let (components, _) = windlass_render::component::load(&Snapshot::default());
     let facts = HealthFacts {
-        now: Zoned::now(),
+        now: ZonedDateTime::now(),
         topology: Arc::new(HealthTopology::new(model(), &components, BTreeMap::new())),
         roller: nodes.roller,
         observed: nodes.observed.clone(),
@@ -90,7 +90,7 @@ fn checked(nodes: &ClusterFacts, checks: u32) -> Arc<HealthSnapshot> {
 
 /// Each fault with the seconds and the surveys for which it has lasted.
 fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     let mut facts = ClusterFacts {
         order: vec![vps1()],
         ..ClusterFacts::default()

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::HostName;
 use windlass_report::health::{AlertTracker, Availability, HealthFacts, HealthGrid};
@@ -18,7 +18,7 @@ pub(crate) struct HealthSnapshot {
 
 impl HealthSnapshot {
     /// Whether it is too old to be shown as the present, as in a long roll.
-    pub(crate) fn is_stale(&self, now: &Zoned) -> bool {
+    pub(crate) fn is_stale(&self, now: &ZonedDateTime) -> bool {
         now.duration_since(&self.facts.now).abs() > SignedDuration::from_mins(4)
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use serde::{Deserialize, Serialize};
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::traffic::TrafficStore;
@@ -38,7 +38,7 @@ pub(crate) struct StoredWatch {
 }
 
 impl StoredWatch {
-    pub(crate) fn uncounted(&self, now: &Zoned) -> impl Iterator<Item = Alert> {
+    pub(crate) fn uncounted(&self, now: &ZonedDateTime) -> impl Iterator<Item = Alert> {
         let latest = now.timestamp().as_second() - UNCOUNTED;
         let lasting = self
             .unread
@@ -74,7 +74,7 @@ pub(crate) struct TrafficView {
 
 /// The open alerts of the worker with this state directory.
 pub async fn stored_alerts(state: &Path, cluster: &ClusterName) -> Result<Vec<Alert>, StoreError> {
-    let (path, now) = (TrafficStore::path(state, cluster), Zoned::now());
+    let (path, now) = (TrafficStore::path(state, cluster), ZonedDateTime::now());
     if !path.is_file() {
         return Ok(Vec::new());
     }
@@ -95,7 +95,7 @@ mod tests {
     fn an_edge_that_keeps_missing_requests_has_one_alert() {
         let now = Timestamp::from_second(1000)
             .unwrap()
-            .to_zoned(jiff::tz::TimeZone::UTC);
+            .to_zoned_datetime(jiff::tz::TimeZone::UTC);
         let stored_by_0_7 = r#"{"sites": {}, "alerts": [], "unread": {}}"#;
         let mut watch: StoredWatch = serde_json::from_str(stored_by_0_7).unwrap();
         let subjects =

@@ -7,6 +7,7 @@ use super::reader::short;
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::model::Model;
+use crate::shell::shell_quote;
 use crate::snapshot::Snapshot;
 
 const MOST_NAMED: usize = 10;
@@ -68,7 +69,7 @@ fn shell_word(path: &str) -> String {
     {
         return path.to_owned();
     }
-    format!("'{}'", short(path).replace('\'', r"'\''"))
+    shell_quote(&short(path))
 }
 
 fn first_mention(snapshot: &Snapshot, file: &str, entry: &str) -> Location {

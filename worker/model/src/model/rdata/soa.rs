@@ -28,7 +28,7 @@ impl Soa {
             }
             _ => return None,
         };
-        let timers = timers.iter().map(|timer| duration(timer));
+        let timers = timers.iter().map(|timer| seconds(timer).map(Seconds::new));
         Some(Self {
             primary: pointer(primary, zone).filter(|own| !own.name.is_empty())?,
             contact: contact.map(|contact| mail_address(contact, zone)),
@@ -70,8 +70,8 @@ fn mail_address(word: &str, zone: &DomainName) -> String {
     }
 }
 
-/// `3600`, `1H` or `1w2d`.
-fn duration(word: &str) -> Option<Seconds> {
+/// The seconds of a TTL or timer in a zone file: `3600`, `1H` or `1w2d`.
+pub fn seconds(word: &str) -> Option<u32> {
     let mut seconds = 0_u32;
     for part in word.split_inclusive(|c: char| c.is_ascii_alphabetic()) {
         let digits = part.trim_end_matches(|c: char| c.is_ascii_alphabetic());
@@ -85,5 +85,20 @@ fn duration(word: &str) -> Option<Seconds> {
         };
         seconds = seconds.checked_add(number(digits, u32::MAX)?.checked_mul(unit)?)?;
     }
-    Some(Seconds::new(seconds))
+    (!word.is_empty()).then_some(seconds)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ttl_is_a_sum_of_numbers_with_units() {
+        for (word, wanted) in [("3600", 3600), ("1H", 3600), ("1w2d", 777_600)] {
+            assert_eq!(seconds(word), Some(wanted), "{word}");
+        }
+        for word in ["", "h", "IN", "MX", "+1", "1x", "1.5h", "4294967296"] {
+            assert_eq!(seconds(word), None, "{word}");
+        }
+    }
 }

@@ -10,15 +10,8 @@ use crate::model::zone::RecordType;
 /// The bytes that a length and hexadecimal digits stand for.
 pub(super) fn bytes(words: &[&str]) -> Option<Vec<u8>> {
     let (length, digits) = words.split_first()?;
-    let digits = digits.concat();
-    let digits = digits.chars().map(|digit| digit.to_digit(16));
-    let digits: Vec<u32> = digits.collect::<Option<_>>()?;
-    if u32::try_from(digits.len()).ok()? != 2 * number(length, 65535)? {
-        return None;
-    }
-    let pairs = digits.chunks(2);
-    let byte = |pair: &[u32]| u8::try_from(pair.iter().fold(0, |all, own| all * 16 + own)).ok();
-    pairs.map(byte).collect()
+    let bytes = hex::decode(digits.concat()).ok()?;
+    (u32::try_from(bytes.len()).ok()? == number(length, 65535)?).then_some(bytes)
 }
 
 /// A value in the form that every type has.

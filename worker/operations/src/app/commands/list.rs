@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use windlass_engine::releases::ReleaseRecord;
 use windlass_engine::stored::node_releases;
 use windlass_model::ids::is_full_commit;
@@ -99,7 +99,7 @@ fn rows(change: &RepoChange) -> Result<Rows> {
             Some(name.clone()),
             site.and_then(|site| Some(site.hosts.first()?.as_str().to_owned())),
             commit.or_else(|| Some(defined.version.clone())),
-            time.map(|time| moment(time, &Zoned::now())),
+            time.map(|time| moment(time, &ZonedDateTime::now())),
             stack.compose.source("subject"),
         ];
         let cells = cells.map(|cell| clean(cell.as_deref().unwrap_or(NONE)));

@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use git2::{Index, IndexEntry, IndexTime, Oid, Repository};
+use git2::{Index, IndexEntry, IndexTime, ObjectFormat, Oid, Repository};
 use windlass_adapters::git::stored_sources::{MOST_BYTES, MOST_FILES};
 use windlass_model::model::DockerIgnore;
 use windlass_model::model::compose_syntax::STORED_TREE;
@@ -34,9 +34,13 @@ const LINK: u32 = 0o120_000;
 const SUBMODULE: u32 = 0o160_000;
 const LFS_POINTER: &[u8] = b"version https://git-lfs.github.com/spec/";
 
-/// The top folder of the checkout that has `dir`.
+/// The top folder of the checkout that has `dir`. A SHA-256 repository counts as none, because the
+/// cluster's repository cannot hold its objects.
 pub(crate) fn root_of(dir: &Path) -> Option<PathBuf> {
     let repository = Repository::discover(dir).ok()?;
+    if repository.object_format() != ObjectFormat::Sha1 {
+        return None;
+    }
     repository.head().ok()?;
     repository.workdir()?.canonicalize().ok()
 }

@@ -87,8 +87,10 @@ impl Scene {
 
     fn told(&mut self) -> String {
         let standing = self.with(|look| look.standing(true, &[]));
-        let message =
-            report::members::message(&standing, &self.now.to_zoned(jiff::tz::TimeZone::UTC));
+        let message = report::members::message(
+            &standing,
+            &self.now.to_zoned_datetime(jiff::tz::TimeZone::UTC),
+        );
         report::terminal::Layout::default().message(&message)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use serde::{Deserialize, Serialize};
 use windlass_engine::traffic::{BlamedRelease, TrafficIncident};
 use windlass_model::ids::{NodeName, short_commit};
@@ -48,7 +48,7 @@ impl TrafficAlert {
         format!("Requests for {site} no longer fail more often than usual.")
     }
 
-    pub fn alert(&self, now: &Zoned) -> Alert {
+    pub fn alert(&self, now: &ZonedDateTime) -> Alert {
         let (site, TrafficIncident { rise, blamed, .. }) = (&self.site, &self.incident);
         let mut headline = Text::from(format!("{} ", failed_of(rise.after)))
             .join(requests_for(&rise.scope, &rise.worst, site.as_str()))

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use schemars::JsonSchema;
 use serde::Serialize;
 use windlass_engine::traffic::{CountGap, CountLoss, DURATION_BOUNDS, RequestSums, SiteTraffic};
@@ -175,7 +175,7 @@ impl TrafficSummary {
         self.unread.is_empty() && self.gaps.is_empty()
     }
 
-    pub fn text(&self, with_routes: bool, layout: &Layout, now: &Zoned) -> String {
+    pub fn text(&self, with_routes: bool, layout: &Layout, now: &ZonedDateTime) -> String {
         let [since, until] = [self.since, self.until].map(|time| moment(time, now));
         let period = format!(
             "Visitors' requests from {since} to {until} {}:",

@@ -98,7 +98,7 @@ impl TargetKind for WebhookTarget {
         if names.any(|name| HeaderName::try_from(name).is_err())
             || values.any(|value| HeaderValue::try_from(value).is_err())
         {
-            let hint = "write names without spaces or colons, and values on one line";
+            let hint = "write names without spaces or colons, and values on one line and in ASCII";
             return Err(TargetMistake::new("a header cannot be sent", hint));
         }
         let Some(template) = &self.body else {

@@ -434,7 +434,7 @@ fn a_routes_path_is_in_no_notification_of_an_incident_or_a_rollback() {
     let found = json!({ "site": "shop", "file": "sites/shop.yaml", "incident": incident });
     let found: TrafficAlert = serde_json::from_value(found).unwrap();
     let mut cluster = Watched::new();
-    let alert = found.alert(&cluster.now.to_zoned(TimeZone::UTC));
+    let alert = found.alert(&cluster.now.to_zoned_datetime(TimeZone::UTC));
     assert!(alert.message.headline.plain().contains(route));
     cluster.alerts.open.push(alert);
     let mut sent = cluster.poll();

@@ -7,7 +7,7 @@ use axum::Extension;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::Serialize;
 use serde_json::{Value, json};
 use windlass_model::ids::NodeName;
@@ -86,7 +86,7 @@ pub(super) async fn start(
     let frame = Frame {
         title,
         visitor,
-        menu: Some(menu(&Zoned::now())),
+        menu: Some(menu(&ZonedDateTime::now())),
         ..Frame::default()
     };
     layout::respond(StatusCode::OK, &frame, main)

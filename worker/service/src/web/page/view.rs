@@ -6,7 +6,7 @@ use axum::extract::{FromRequestParts, Path, Query};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Response};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::ClusterName;
 use windlass_report::report::escape::clean;
@@ -181,7 +181,7 @@ impl PageView {
     /// In the page's zone, by a format of `strftime`.
     pub(super) fn time(&self, at: Timestamp, format: &str) -> String {
         let zone = self.known().now.time_zone().clone();
-        at.to_zoned(zone).strftime(format).to_string()
+        at.to_zoned_datetime(zone).strftime(format).to_string()
     }
 }
 
@@ -217,7 +217,7 @@ impl Search {
     }
 }
 
-pub(super) fn menu(now: &Zoned) -> Menu {
+pub(super) fn menu(now: &ZonedDateTime) -> Menu {
     let zone = now.time_zone().iana_name();
     Menu {
         as_of: moment(now.timestamp(), now),
