@@ -56,8 +56,9 @@ pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Re
         .sites
         .iter()
         .filter(|(name, _)| named.as_ref().is_none_or(|all| all.contains(name)));
-    let sites =
-        BTreeMap::from_iter(sites.map(|(name, site)| (name.clone(), site.further().stack.clone())));
+    let sites = BTreeMap::from_iter(
+        sites.map(|(name, site)| (name.clone(), site.stack().map(str::to_owned))),
+    );
     let path = session
         .existing_state()
         .map(|state| TrafficStore::path(&state, &model.cluster.name));

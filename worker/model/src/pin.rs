@@ -21,7 +21,7 @@ pub const EXPANSION_FILE: &str = ".git/windlass-pin.json";
 
 /// Components that come from the program instead of from `components/`. `windlass component`
 /// maintains this entry.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ComponentPin {
     /// The Windlass release of all these components.

@@ -13,7 +13,6 @@ mod empty_switches;
 mod erased;
 mod erased_error;
 mod explain;
-mod extended;
 mod kindly;
 mod nearest;
 mod phrasebook;
@@ -32,7 +31,6 @@ mod words;
 mod written;
 
 pub use at::At;
-pub use extended::{Extended, ExtraKeys};
 pub use nearest::{did_you_mean, nearest};
 pub use places::FilePlaces;
 pub use tree::locate;
@@ -91,8 +89,6 @@ fn parse_into(
 
 #[cfg(test)]
 mod erased_tests;
-#[cfg(test)]
-mod extended_tests;
 #[cfg(test)]
 mod phrasebook_tests;
 #[cfg(test)]

@@ -14,9 +14,8 @@ use windlass_engine::roll::TurnMessage;
 use windlass_model::codes::CodeEntry;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
-use windlass_model::model::written::{WrittenCluster, WrittenNode, WrittenSite, WrittenZone};
-use windlass_model::model::{Certificate, Forward};
-use windlass_render::component::keys::WrittenComponent;
+use windlass_model::model::{Certificate, Cluster, Forward, Node, Site, Zone};
+use windlass_render::component::format::Component;
 use windlass_render::component::test_case::TestCase;
 use windlass_render::component::variables::{
     declaration_schema, spellings, table, variable_schema,
@@ -30,10 +29,10 @@ use crate::report::doctor::DoctorCheck;
 /// Each schema with the name of its file.
 pub fn all() -> Vec<(&'static str, Value)> {
     vec![
-        ("cluster.json", schema_of::<WrittenCluster>()),
-        ("node.json", schema_of::<WrittenNode>()),
-        ("site.json", schema_of::<WrittenSite>()),
-        ("zone.json", schema_of::<WrittenZone>()),
+        ("cluster.json", schema_of::<Cluster>()),
+        ("node.json", schema_of::<Node>()),
+        ("site.json", schema_of::<Site>()),
+        ("zone.json", schema_of::<Zone>()),
         ("forward.json", schema_of::<Forward>()),
         ("certificate.json", schema_of::<Certificate>()),
         ("component.json", component()),
@@ -56,7 +55,7 @@ pub fn all() -> Vec<(&'static str, Value)> {
 
 fn component() -> Value {
     let reference = "#/definitions/VarType";
-    let mut schema = schema_of::<WrittenComponent>();
+    let mut schema = schema_of::<Component>();
     schema["definitions"]["TaskEntry"]["properties"]["args"]["additionalProperties"] =
         json!({ "$ref": reference });
     schema["definitions"]["VarType"] = declaration_schema(reference);

@@ -20,7 +20,7 @@ pub fn has_host_key<'a>(keys: impl IntoIterator<Item = &'a str>) -> bool {
 pub fn local_sshd(node: &Node) -> Option<SocketAddr> {
     let ssh = &node.ssh;
     let (network, held) = match &ssh.network {
-        _ if ssh.jump.is_some() => None,
+        _ if !ssh.jump.is_empty() => None,
         Some(network) if ssh.address.is_none() => node.listen.get_key_value(&network.value),
         _ => node.listen.iter().next(),
     }?;

@@ -43,7 +43,7 @@ impl SshTarget {
         let nodes = model.nodes.iter();
         let targets = nodes.filter_map(|(name, node)| {
             let mut target = Self::from_node(node)?;
-            if let Some(jump) = node.ssh.jump.as_deref() {
+            if let Some(jump) = node.jumps().next().map(|jump| &jump.value) {
                 target.jump = Some(Box::new(JumpNode {
                     name: jump.clone(),
                     target: Self::from_node(model.nodes.get(jump)?)?,

@@ -36,6 +36,7 @@ fn drawn_from(is_allowed: fn(&char) -> bool, length: usize) -> anyhow::Result<Se
 /// A new secret. `name` is the subject of a certificate.
 pub fn secret(kind: KeyKind, name: &str) -> anyhow::Result<SecretText> {
     let text = match kind {
+        KeyKind::Password => return password(),
         KeyKind::Random | KeyKind::Tsig => STANDARD.encode(random()?),
         KeyKind::Wireguard => {
             // Clamped (RFC 7748), as the interface reports it back.
@@ -73,7 +74,7 @@ fn x509_key() -> Result<rcgen::KeyPair, rcgen::Error> {
 pub fn public_half(kind: KeyKind, secret: &SecretText) -> anyhow::Result<Option<String>> {
     let pem = format!("{}\n", secret.reveal());
     let half = match kind {
-        KeyKind::Random | KeyKind::Tsig => return Ok(None),
+        KeyKind::Random | KeyKind::Tsig | KeyKind::Password => return Ok(None),
         KeyKind::Wireguard => {
             let key = STANDARD.decode(secret.reveal()).ok();
             let key = key.filter(|key| key.len() == 32);

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail};
 use windlass_adapters::secrets::{age, generate};
 use windlass_model::encrypted_secrets::{self, EncryptedSecret, public_path_of};
-use windlass_model::model::Recipient;
-use windlass_model::model::written;
+use windlass_model::model::{Cluster, Recipient};
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
+use windlass_model::yaml;
 use windlass_operations::backup::kit;
 use windlass_operations::console::Console as _;
 use windlass_render::component::{self, secret_entry::SecretEntry};
@@ -46,7 +46,7 @@ impl<'a> CheckoutSecrets<'a> {
         let bytes = snapshot
             .file(FILE)
             .context("there is no cluster.yaml here: go to the cluster repository, or give -C")?;
-        let cluster = written::cluster(FILE, bytes).map_err(|wrong| {
+        let cluster = yaml::parse::<Cluster>(FILE, bytes).map_err(|wrong| {
             let text = findings::text(&wrong, &snapshot, findings::Style::Plain);
             anyhow::anyhow!("{FILE} cannot be read\n{}", text.trim_end())
         })?;

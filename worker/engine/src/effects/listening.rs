@@ -12,11 +12,7 @@ use super::change::SitePort;
 pub fn new_ports(base: &Model, result: &Model) -> Vec<SitePort> {
     let renamed = base.renamed_in(result);
     let mut before: BTreeSet<(&NodeName, u16)> = BTreeSet::new();
-    for site in base
-        .sites
-        .values()
-        .filter(|site| !site.further().is_closed())
-    {
+    for site in base.sites.values().filter(|site| !site.is_closed()) {
         let Some(port) = site.port else { continue };
         let nodes = base.instances(site).into_iter();
         let nodes = nodes.filter(|name| !is_replaced(base, result, name));
@@ -24,7 +20,7 @@ pub fn new_ports(base: &Model, result: &Model) -> Vec<SitePort> {
         before.extend(nodes.map(|name| (name, port.get())));
     }
     let sites = result.sites.iter().filter_map(|(name, site)| {
-        let port = site.port.filter(|_| !site.further().is_closed())?.get();
+        let port = site.port.filter(|_| !site.is_closed())?.get();
         let nodes = result.instances(site).into_iter();
         let new = nodes.filter(|node| !before.contains(&(*node, port)));
         let nodes: Vec<NodeName> = new.cloned().collect();

@@ -147,7 +147,7 @@ fn ssh_ports(model: &Model) -> Vec<(&NodeName, u16, Location)> {
 pub(crate) fn by_definition(model: &Model) -> Vec<(&NodeName, PortRange, Location)> {
     let mut ports = Vec::new();
     for forward in model.forwards.values() {
-        let nodes = model.nodes_of(&forward.on);
+        let nodes = model.nodes_of(&forward.placement());
         for listen in forward.listen.iter() {
             let at = forward.place(listen);
             ports.extend(nodes.iter().map(|node| (*node, listen.value, at.clone())));

@@ -42,11 +42,8 @@ pub fn shown_between(base: &Remarks, result: &Remarks) -> Vec<PublicChange> {
 
 pub(super) fn closed_between(base: &Model, result: &Model) -> Vec<PublicChange> {
     let shows = result.sites.iter().filter_map(|(name, site)| {
-        let was_closed = base
-            .sites
-            .get(name)
-            .is_some_and(|was| was.further().is_closed());
-        let detail = match (was_closed, site.further().is_closed()) {
+        let was_closed = base.sites.get(name).is_some_and(|was| was.is_closed());
+        let detail = match (was_closed, site.is_closed()) {
             (false, true) => "open → closed",
             (true, false) => "closed → open",
             _ => return None,

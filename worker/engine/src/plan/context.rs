@@ -1,4 +1,4 @@
-//! What a plan is made from besides `Input`, whose public fields are fixed.
+//! What a plan is made from besides `Input`.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -6,15 +6,11 @@ use std::net::IpAddr;
 use serde_json::Value;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::model::cluster::SoakTurns;
 use windlass_model::model::names::Label;
-use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::model::traffic::TrafficPolicy;
 use windlass_model::model::{Model, Node, Site, held_address, peer_address};
 use windlass_model::stored::HealthRequest;
 use windlass_render::component::Components;
-
-use super::outline::Outline;
 
 /// The variable in which an edge's component says where its node's own instances listen.
 const LOCAL_ADDRESS: &str = "local_address";
@@ -30,10 +26,6 @@ pub struct PlanningContext {
     pub(super) local: BTreeMap<NodeName, IpAddr>,
     /// The fence of the roll that brought each node its release.
     pub(super) release_fences: BTreeMap<NodeName, u64>,
-    /// Node → its jump nodes after the first.
-    further_jumps: BTreeMap<NodeName, Vec<NodeName>>,
-    pub(super) regressions: RegressionPolicy,
-    pub(super) soak_turns: SoakTurns,
     /// Of the sites that differ from the default.
     pub(super) traffic: BTreeMap<Label, TrafficPolicy>,
     /// Each component's `after`.
@@ -60,10 +52,8 @@ impl PlanningContext {
             |components| components.proxies(model),
         );
         let mut context = Self {
-            regressions: model.cluster.further().regressions(),
-            soak_turns: model.cluster.further().soak_turns(),
             traffic: (model.sites.iter())
-                .map(|(name, site)| (name.clone(), site.further().traffic()))
+                .map(|(name, site)| (name.clone(), site.traffic.clone()))
                 .filter(|(_, policy)| *policy != TrafficPolicy::default())
                 .collect_map(),
             ..Self::default()
@@ -87,8 +77,6 @@ impl PlanningContext {
             } else {
                 routes.first().map(|(_, dialled)| held(node, *dialled))
             };
-            let jumps = node.jumps().skip(1).map(|jump| jump.value.clone());
-            context.further_jumps.insert(name.clone(), jumps.collect());
             context.local.extend(local.map(|ip| (name.clone(), ip)));
             let pair = |(edge, ip): (&NodeName, IpAddr)| ((edge.clone(), name.clone()), ip);
             context.routes.extend(routes.into_iter().map(pair));
@@ -96,7 +84,7 @@ impl PlanningContext {
         context.health = model
             .sites
             .iter()
-            .filter(|(_, site)| !site.further().is_closed())
+            .filter(|(_, site)| !site.is_closed())
             .filter_map(|(name, site)| Some((name.to_string(), site_check(model, site)?)))
             .collect_map();
         context
@@ -113,16 +101,6 @@ impl PlanningContext {
     pub fn with_base(mut self, base: Option<&Model>, components: Option<&Components>) -> Self {
         self.base = base.map(|model| Box::new(Self::new(model, components)));
         self
-    }
-
-    /// Node → the nodes through which the worker reaches it; none for one that it reaches directly.
-    pub(super) fn jumps(&self, outline: &Outline) -> BTreeMap<NodeName, Vec<NodeName>> {
-        let all = outline.jumps.iter().map(|(node, first)| {
-            let further = self.further_jumps.get(node).into_iter().flatten();
-            let jumps = std::iter::once(first).chain(further);
-            (node.clone(), jumps.cloned().collect())
-        });
-        all.collect_map()
     }
 
     /// Whether `from` asks the instance on `node` at another address or for another answer than

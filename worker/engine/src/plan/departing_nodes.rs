@@ -8,7 +8,6 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 
-use super::context::PlanningContext;
 use super::input::Input;
 use super::outline::{BackendKey, Inventory};
 use super::{Skipped, Turn, waves as batches};
@@ -109,11 +108,7 @@ pub(super) fn backends_lost(input: &Input<'_>, base: &Inventory) -> usize {
 }
 
 /// The policy's waves, then the retired machines one by one: by then no node sends requests there.
-pub(super) fn waves(
-    input: &Input<'_>,
-    context: &PlanningContext,
-    in_order: &[NodeName],
-) -> Vec<Vec<NodeName>> {
+pub(super) fn waves(input: &Input<'_>, in_order: &[NodeName]) -> Vec<Vec<NodeName>> {
     let outline = input.outline;
     let goes = |node: &NodeName| outline.retired.contains(node);
     let (going, staying): (Vec<NodeName>, Vec<NodeName>) = in_order.iter().cloned().partition(goes);
@@ -121,7 +116,7 @@ pub(super) fn waves(
         true => vec![staying],
         false => batches::waves(&staying, &outline.policy.serial),
     };
-    let mut waves = batches::apart_from_jumps(waves, &context.jumps(outline));
+    let mut waves = batches::apart_from_jumps(waves, &outline.jumps);
     waves.extend(going.into_iter().map(|node| vec![node]));
     waves
 }

@@ -6,8 +6,8 @@ use windlass_model::model::cluster::SoakTurns;
 use windlass_model::release::{Release, ReleaseComponent};
 use windlass_model::yaml::At;
 
+use super::PostponedSoaks;
 use super::fixtures::{PlanFixture, bundle, component, member, node, path, release, state};
-use super::{PlanningContext, PostponedSoaks};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 const FILE: &str = "/etc/web";
@@ -31,11 +31,10 @@ fn waves(fixture: &PlanFixture) -> String {
 
 #[test]
 fn empty_machines_have_one_wave_in_which_all_soak() {
-    let fixture = empty(&[]);
+    let mut fixture = empty(&[]);
     assert_eq!(waves(&fixture), "abc");
-    let mut context = PlanningContext::default();
-    context.soak_turns = SoakTurns::Canary;
-    let postponed = PostponedSoaks::of(&fixture.plan_with(&context));
+    fixture.policy.soak_turns = SoakTurns::Canary;
+    let postponed = PostponedSoaks::of(&fixture.plan());
     assert!(postponed.nodes.is_empty());
 }
 
@@ -57,7 +56,7 @@ fn a_release_or_anything_adopted_keeps_the_canary() {
 #[test]
 fn jump_nodes_and_named_waves_stay_apart() {
     let mut fixture = empty(&[]);
-    fixture.jumps.insert(node("b"), node("a"));
+    fixture.jumps.insert(node("b"), vec![node("a")]);
     assert_eq!(waves(&fixture), "ac b");
 
     let mut fixture = empty(&[]);

@@ -205,7 +205,7 @@ pub struct PlanFixture {
     pub retry: bool,
     pub adopt: Adopt,
     pub retired: BTreeSet<NodeName>,
-    pub jumps: BTreeMap<NodeName, NodeName>,
+    pub jumps: BTreeMap<NodeName, Vec<NodeName>>,
 }
 
 impl PlanFixture {

@@ -191,14 +191,13 @@ fn a_counted_wave_is_split_between_a_node_and_its_jump_node() {
     let snapshot = example::edited("nodes/homelab.yaml", "ssh:", "ssh:\n  jump: vps1");
     let model = load(&snapshot).model.unwrap();
     let mut outline = super::Outline::from_model(&model);
-    let context = super::PlanningContext::new(&model, None);
     outline.policy.serial = vec![At::nowhere(Wave::Count(3))];
     let held = holds("vps1", "old");
     let world = world(&[("vps1", &held)], "new");
     let (bundle, observed, now) = (&world.bundle, &world.observed, super::fixtures::now());
     let input = super::Input::new(&outline, bundle, "", observed, None, now);
     assert_eq!(
-        super::departing_nodes::waves(&input, &context, &outline.order),
+        super::departing_nodes::waves(&input, &outline.order),
         [["homelab", "vps2"].map(node).to_vec(), vec![node("vps1")]]
     );
 }

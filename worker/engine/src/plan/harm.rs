@@ -48,7 +48,7 @@ impl DefinitionChange<'_> {
             return;
         };
         add_warnings(plan, old, (self.model, self.bundle));
-        let policy = self.model.cluster.further().regressions();
+        let policy = &self.model.cluster.policy;
         if policy.on_regression != OnRegression::Refuse || plan.turns.is_empty() {
             return;
         }
@@ -183,7 +183,7 @@ pub(crate) fn entry(found: &Finding) -> Option<RegressionId> {
 
 /// For a preview: that the roll will wait, if the warnings that a change adds show it.
 pub fn predicted(model: &Model, added: &Findings) -> Findings {
-    let refuses = model.cluster.further().regressions().on_regression == OnRegression::Refuse;
+    let refuses = model.cluster.policy.on_regression == OnRegression::Refuse;
     let waits = |found: &&Finding| {
         is_harmful(found)
             || [

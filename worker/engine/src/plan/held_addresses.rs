@@ -34,7 +34,7 @@ pub(super) fn expected(model: &Model, node: &Defined<Node>) -> Vec<ExpectedAddre
             || edge_networks(model).any(|edge| edge == network);
         let held = listen.unwrap_or(dialled);
         // Gates behind a jump node ask at the held address, which `vars` do not tell them.
-        let vars_suffice = listen.is_none() && node.ssh.jump.is_none();
+        let vars_suffice = listen.is_none() && node.ssh.jump.is_empty();
         let vars = node.vars.values().filter(|_| vars_suffice);
         counts.then(|| ExpectedAddress {
             network: network.clone(),

@@ -22,8 +22,8 @@ pub struct Outline {
     pub roles: BTreeMap<NodeName, BTreeSet<String>>,
     /// Retired nodes: their turns come after all others.
     pub retired: BTreeSet<NodeName>,
-    /// Node → the node through which the worker reaches it.
-    pub jumps: BTreeMap<NodeName, NodeName>,
+    /// Node → the nodes through which the worker reaches it, unless it does so directly.
+    pub jumps: BTreeMap<NodeName, Vec<NodeName>>,
     pub addresses: BTreeMap<NodeName, Vec<ExpectedAddress>>,
     pub policy: Policy,
     pub inventory: Inventory,
@@ -77,8 +77,11 @@ impl Outline {
         });
         let retired = model.nodes.iter().filter(|(_, node)| node.is_retired());
         let nodes = || model.nodes.iter();
-        let jumps = nodes()
-            .filter_map(|(name, node)| Some((name.clone(), node.ssh.jump.as_deref()?.clone())));
+        let jumps = nodes().filter(|(_, node)| !node.ssh.jump.is_empty());
+        let jumps = jumps.map(|(name, node)| {
+            let through = node.jumps().map(|jump| jump.value.clone());
+            (name.clone(), Vec::from_iter(through))
+        });
         let addresses = nodes().map(|(name, node)| (name.clone(), expected(model, node)));
         Self {
             cluster: model.cluster.name.clone(),

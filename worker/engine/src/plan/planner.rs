@@ -43,9 +43,9 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
     if !plan.turns.is_empty() {
         site_gates::fit(input, context, &mut plan);
         member_gates::fit(input, &systems, &mut plan);
-        remote_gates::fit(input, context, &mut plan);
+        remote_gates::fit(input, &mut plan);
         application_roll::fit(input, context, &mut plan);
-        soaks::fit(context, &systems, &mut plan);
+        soaks::fit(input, context, &systems, &mut plan);
         unmark_new_components(input, &mut plan);
         plan.sources.append(&mut sources(input, &plan));
         let held = input.observed.states().flat_map(|state| &state.current);
@@ -103,7 +103,7 @@ fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_
             skipped.push(held);
         }
     }
-    let waves = departing_nodes::waves(input, context, &in_order(&outline.order, turns.keys()));
+    let waves = departing_nodes::waves(input, &in_order(&outline.order, turns.keys()));
     let waves = cluster_wide::fit(input, context, systems, &mut turns, waves);
     if !turns.is_empty() {
         let held = quarantine::quarantined(input, combination);

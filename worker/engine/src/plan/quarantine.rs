@@ -10,11 +10,12 @@
 //! and is then stored as a combination.
 
 use serde::Serialize;
+use serde_json::Value;
 use windlass_model::codes::plan as codes;
 use windlass_model::fence::generation;
 use windlass_model::finding::Finding;
 use windlass_model::ids::Digest;
-use windlass_model::model::cluster::SoakTurns;
+use windlass_model::model::cluster::{Policy, SoakTurns};
 use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::reason::RollbackReason;
 
@@ -35,13 +36,15 @@ pub fn settled_by(holder: &str) -> String {
 
 /// The same for equal plans, whichever worker makes them: it depends on no node, time or commit.
 pub(super) fn combination(input: &Input<'_>, context: &PlanningContext) -> Digest {
-    let mut parts = vec![json(&input.outline.policy), json(&input.outline.order)];
-    // Without these keys, the digest stays the one that earlier releases stored.
-    if context.regressions != RegressionPolicy::default() {
-        parts.push(json(&context.regressions));
+    let policy = &input.outline.policy;
+    let mut parts = vec![json(&hashed_policy(policy)), json(&input.outline.order)];
+    // Nodes store the digest, so these enter it only where they differ from their defaults.
+    let regressions = policy.regressions();
+    if regressions != RegressionPolicy::default() {
+        parts.push(json(&regressions));
     }
-    if context.soak_turns != SoakTurns::default() {
-        parts.push(json(&context.soak_turns));
+    if policy.soak_turns != SoakTurns::default() {
+        parts.push(json(&policy.soak_turns));
     }
     if !context.traffic.is_empty() {
         parts.push(json(&context.traffic));
@@ -51,6 +54,30 @@ pub(super) fn combination(input: &Input<'_>, context: &PlanningContext) -> Diges
         parts.push(json(&(node, meta.digest, &meta.components, &meta.gates)));
     }
     Digest::of_parts(parts.iter().map(Vec::as_slice))
+}
+
+/// The keys of the policy that always enter a combination, in a fixed order. A key that is added
+/// here lifts every quarantine.
+fn hashed_policy(policy: &Policy) -> Value {
+    let mut keys = serde_json::json!({
+        "serial": policy.serial,
+        "min_healthy_time": policy.min_healthy_time,
+        "healthy_deadline": policy.healthy_deadline,
+        "progress_deadline": policy.progress_deadline,
+        "reconnect_deadline": policy.reconnect_deadline,
+        "on_failure": policy.on_failure,
+        "on_newer_commit": policy.on_newer_commit,
+        "unreachable": policy.unreachable,
+        "drift": policy.drift,
+        "on_divergence": policy.on_divergence,
+        "quorum": policy.quorum,
+        "limits": policy.limits,
+        "freeze": policy.freeze,
+    });
+    if let Some(lock) = &policy.lock {
+        keys["lock"] = serde_json::json!(lock);
+    }
+    keys
 }
 
 fn json(part: &impl Serialize) -> Vec<u8> {

@@ -9,7 +9,6 @@ use windlass_model::gate::{Gate, GateScope};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::stored::ProbeView;
 
-use super::context::PlanningContext;
 use super::input::Input;
 use super::value::Plan;
 
@@ -17,15 +16,15 @@ use super::value::Plan;
 /// them show that; all would make the logins of a large cluster grow with the square of its size.
 const MOST_NEIGHBOURS: usize = 8;
 
-pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
-    add_logins(input, context, plan);
+pub(super) fn fit(input: &Input<'_>, plan: &mut Plan) {
+    add_logins(input, plan);
     let mut findings = std::mem::take(&mut plan.findings);
     findings.extend(not_probed(plan));
     plan.findings = findings.sorted();
 }
 
-fn add_logins(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
-    let jumps = context.jumps(input.outline);
+fn add_logins(input: &Input<'_>, plan: &mut Plan) {
+    let jumps = &input.outline.jumps;
     // A retired machine may lose its way in, unless it still has a turn.
     let must_answer = |node: &NodeName| {
         input.observed.state(node).is_some()

@@ -181,7 +181,7 @@ fn listeners(model: &Model, ports: PortRange) -> Vec<&NodeName> {
     let forwards = model.forwards.values();
     forwards
         .filter(|forward| forward.listen.iter().any(|it| overlaps(it.value)))
-        .flat_map(|forward| model.nodes_of(&forward.on))
+        .flat_map(|forward| model.nodes_of(&forward.placement()))
         .collect()
 }
 

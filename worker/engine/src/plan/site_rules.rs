@@ -11,9 +11,10 @@ use super::var_lists::texts;
 const HINT: &str = "close a site with `closed: true`, or protect it with `auth` or `allow`";
 
 pub fn find(old: &Model, new: &Model) -> Vec<Finding> {
-    let sites = new.sites.iter().filter(|(_, site)| {
-        !site.vars.is_empty() && !site.is_guarded() && !site.further().is_closed()
-    });
+    let sites = new
+        .sites
+        .iter()
+        .filter(|(_, site)| !site.vars.is_empty() && !site.is_guarded() && !site.is_closed());
     let found = sites.filter_map(|(name, site)| {
         let was = old.sites.get(name);
         failed_gate(was, site).or_else(|| broken_start_page(new, was?, site))
@@ -47,15 +48,14 @@ fn broken_start_page(model: &Model, was: &Defined<Site>, site: &Defined<Site>) -
         "http"
     };
     let url = format!("{scheme}://{}{prefix}/", host.example());
-    let policy = model.cluster.further().regressions();
+    let policy = &model.cluster.policy;
     let is_accepted = policy.on_regression != OnRegression::Refuse
         || policy
             .accept
             .iter()
             .any(|it| it.kind == RegressionKind::SiteBroken && it.subject == url);
     let is_expected = status == 429 || status == 401 && expects_login(site);
-    let was_open =
-        refusal(was, &path).is_none() && !was.further().is_closed() && was.auth.is_none();
+    let was_open = refusal(was, &path).is_none() && !was.is_closed() && was.auth.is_none();
     (was_open && !is_accepted && !is_expected).then(|| {
         let message = format!("this rule answers {status} at {url}, so the roll will be rolled back until that is accepted");
         let hint = format!("{HINT}. To keep the rule, add `site-broken {url}` to `policy.accept`, and likewise for any other host");

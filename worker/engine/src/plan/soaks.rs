@@ -9,6 +9,7 @@ use windlass_model::model::cluster::SoakTurns;
 use windlass_model::stored::{Extensible as _, Extension};
 
 use super::context::PlanningContext;
+use super::input::Input;
 use super::members::System;
 use super::{Plan, Turn};
 
@@ -40,8 +41,13 @@ enum Change<'a> {
     Component(&'a ComponentName),
 }
 
-pub(super) fn fit(context: &PlanningContext, systems: &[System<'_>], plan: &mut Plan) {
-    if context.soak_turns == SoakTurns::All {
+pub(super) fn fit(
+    input: &Input<'_>,
+    context: &PlanningContext,
+    systems: &[System<'_>],
+    plan: &mut Plan,
+) {
+    if input.outline.policy.soak_turns == SoakTurns::All {
         return;
     }
     let postponed = postponed(plan, |turn| risks_quorum(context, systems, turn));
@@ -140,8 +146,9 @@ mod tests {
         let mut context = PlanningContext::default();
         context.tunnels.push("m".parse().unwrap());
         context.comes_after.insert("d".parse().unwrap(), Vec::new());
-        context.soak_turns = soak_turns;
-        PlanFixture::new(bundle("commit", releases), states).plan_with(&context)
+        let mut fixture = PlanFixture::new(bundle("commit", releases), states);
+        fixture.policy.soak_turns = soak_turns;
+        fixture.plan_with(&context)
     }
 
     fn soaking(plan: &Plan) -> String {

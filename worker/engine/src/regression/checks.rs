@@ -151,7 +151,7 @@ impl ProxyRequests {
             requests.routes.push(route);
         }
         let mut sites = Vec::from_iter(model.sites.values());
-        sites.retain(|site| site.redirect.url().is_none() && !site.further().is_closed());
+        sites.retain(|site| site.redirect.url().is_none() && !site.is_closed());
         sites.sort_by_key(|site| !edited.contains(&*site.file));
         // A rule in a template may single out any site.
         let edits_template = edited.iter().any(|file| file.starts_with("components/"));

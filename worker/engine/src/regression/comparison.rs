@@ -102,7 +102,7 @@ impl Comparison {
     pub const RETRY_LIMIT: Duration = Duration::from_secs(2);
 
     pub fn new(model: &Model, components: &Components, bundle: &Bundle, plan: &Plan) -> Self {
-        let policy = model.cluster.further().regressions();
+        let policy = model.cluster.policy.regressions();
         if policy.on_regression == OnRegression::Ignore {
             return Self {
                 policy,

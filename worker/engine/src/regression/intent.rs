@@ -117,7 +117,7 @@ pub(super) fn intents(commit: &Commit<'_>) -> Intents {
 }
 
 fn addresses(commit: &Commit<'_>, node: &Node, others: &[(&NodeName, &Node)]) -> Vec<NodeAddress> {
-    let is_direct = node.ssh.jump.is_none();
+    let is_direct = node.ssh.jump.is_empty();
     let is_edge = node.has_role(commit.model.cluster.edge.role.as_str());
     let mut all = Vec::from_iter(node.addresses.iter().map(|(network, address)| {
         let is_public = edge_networks(commit.model).any(|edge| edge == network);
@@ -164,7 +164,7 @@ fn add_definitions(commit: &Commit<'_>, intents: &mut Intents) {
     }
     for forward in model.forwards.values() {
         for ports in forward.listen.iter().filter_map(|ports| tcp(ports.value)) {
-            for node in model.nodes_of(&forward.on) {
+            for node in model.nodes_of(&forward.placement()) {
                 if let Some(intent) = intents.get_mut(node) {
                     intent.spared.push(ports.clone());
                 }

@@ -222,7 +222,7 @@ impl SiteExpectations {
         let changes_only_proxy = commit.changes().all(|it| commit.is_proxy(&it.component));
         let edited = commit.edited_files();
         let mut sites = Vec::from_iter(model.sites.values());
-        sites.retain(|site| !site.further().is_closed());
+        sites.retain(|site| !site.is_closed());
         sites.sort_by_key(|site| (!site.addresses().is_empty(), !edited.contains(&*site.file)));
         let hosts = sites
             .into_iter()
@@ -425,7 +425,7 @@ fn forwards(
         .model
         .forwards
         .values()
-        .filter(|it| it.allow.is_none() && !it.further().is_closed())
+        .filter(|it| it.allow.is_none() && !it.is_closed())
     {
         let ports = forward
             .listen
@@ -441,7 +441,7 @@ fn forwards(
         {
             continue;
         }
-        let entrances = entrances(intents, &commit.model.nodes_of(&forward.on));
+        let entrances = entrances(intents, &commit.model.nodes_of(&forward.placement()));
         all.extend(entrances.iter().filter(|it| it.is_first).map(|entrance| {
             ExpectedBehaviour {
                 needs: tunnel_turns

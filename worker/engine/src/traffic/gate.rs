@@ -59,11 +59,11 @@ impl TrafficGate {
         let edited = BTreeSet::from_iter(plain.flat_map(reasons));
         let own = changes.filter(|it| !reasons(it).any(|file| file.starts_with("secrets/")));
         let stacks = BTreeSet::from_iter(own.flat_map(reasons).filter_map(stack_of));
-        let permanent = model.cluster.further().regressions().accept;
-        let accepted = [accepted, &permanent].concat();
+        let permanent = &model.cluster.policy.accept;
+        let accepted = [accepted, permanent.as_slice()].concat();
         let is_rolled_out = |node: &NodeName| plan.unchanged.contains_key(node);
         let gated = |name: &Label, site: &Defined<Site>| {
-            let (policy, stack) = (site.further().traffic(), site.further().stack.as_deref());
+            let (policy, stack) = (site.traffic.clone(), site.stack());
             let at_instances = stack.is_some_and(|stack| stacks.contains(stack))
                 && !model.instances(site).into_iter().any(is_rolled_out);
             let at_edges = edited.contains(&*site.file) && !edges.keys().any(is_rolled_out);

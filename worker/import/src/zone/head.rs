@@ -6,8 +6,9 @@ use windlass_model::model::names::{DomainName, HostName};
 use windlass_model::model::rdata::rdata;
 use windlass_model::model::scalars::Seconds;
 use windlass_model::model::zone::soa_contact;
-use windlass_model::model::{RecordType, written};
+use windlass_model::model::{Node, RecordType};
 use windlass_model::snapshot::Snapshot;
+use windlass_model::yaml;
 
 use super::reader::{DEFAULT_TTL, ZoneFileRecord};
 use crate::draft::{DraftItem, scalar, sequence};
@@ -158,7 +159,7 @@ fn nodes_with<'a>(snapshot: &'a Snapshot, role: &str) -> Vec<&'a str> {
         .keys()
         .filter_map(|path| {
             let name = path.strip_prefix("nodes/")?.strip_suffix(".yaml")?;
-            let node = written::node(path, snapshot.file(path)?).ok()?;
+            let node: Node = yaml::parse(path, snapshot.file(path)?).ok()?;
             let has_role = node.roles.iter().any(|written| written.as_str() == role);
             (has_role && !node.is_retired()).then_some(name)
         })

@@ -175,7 +175,7 @@ pub fn desired(model: &Model) -> Vec<DesiredCertificate> {
 /// the port is silent in any case, so it does not tell whether the node is down.
 fn sshd(model: &Model) -> BTreeMap<IpAddr, (String, u16)> {
     let mut all = BTreeMap::new();
-    for node in model.nodes.values().filter(|node| node.ssh.jump.is_none()) {
+    for node in model.nodes.values().filter(|node| node.ssh.jump.is_empty()) {
         let ssh = &node.ssh;
         let within = || Some(address_of(node, ssh.network.as_ref()?)?.to_string());
         let host = ssh.address.as_ref().map(|host| host.to_string());

@@ -3,8 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::dns_provider::WrittenChallengeZone;
-use super::names::{DomainName, Label};
+use super::dns_provider::ChallengeZone;
+use super::names::Label;
 use crate::yaml::At;
 
 /// How the worker orders certificates.
@@ -48,28 +48,6 @@ pub enum Challenge {
     Http,
     /// DNS-01.
     Dns,
-}
-
-/// Where the worker writes the records for DNS challenges.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Dynamic", from = "WrittenChallengeZone")]
-pub struct ChallengeZone {
-    /// The challenge zone, which only the worker writes to. Unless it has a file in `zones/`, it is
-    /// served like its parent zone. Default: `acme` below `domain`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub zone: Option<At<DomainName>>,
-    /// The network in which the worker queries the name servers. Default: the edge network.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub network: Option<At<Label>>,
-}
-
-impl From<WrittenChallengeZone> for ChallengeZone {
-    fn from(written: WrittenChallengeZone) -> Self {
-        Self {
-            zone: written.zone,
-            network: written.network,
-        }
-    }
 }
 
 /// A certificate authority. By listing it, you agree to its terms of service.

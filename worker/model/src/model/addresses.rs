@@ -59,7 +59,7 @@ pub(crate) fn has_family(node: &Node, address: IpAddr) -> bool {
 
 /// The networks in which nodes ask each other, the preferred one first.
 pub fn internal_networks(model: &Model) -> impl Iterator<Item = &Label> {
-    let all = model.cluster.further.internals().iter();
+    let all = model.cluster.internals().iter();
     all.map(|network| &network.value)
 }
 
@@ -114,7 +114,7 @@ pub struct JumpedAddress {
 /// All addresses of the nodes with `ssh.jump`.
 pub fn jumped_addresses(model: &Model) -> BTreeMap<IpAddr, JumpedAddress> {
     let mut all = BTreeMap::new();
-    for (name, node) in model.nodes.iter().filter(|(_, n)| n.ssh.jump.is_some()) {
+    for (name, node) in model.nodes.iter().filter(|(_, n)| !n.ssh.jump.is_empty()) {
         let is_edge = node.has_role(model.cluster.edge.role.as_str());
         for (network, address) in &node.addresses {
             let mut public = edge_networks(model).filter_map(|edge| address_of(node, edge));

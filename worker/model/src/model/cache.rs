@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{Certificate, Cluster, Defined, Forward, Node, Site, Zone};
@@ -76,23 +78,15 @@ impl<T> Default for ParsedFiles<T> {
     }
 }
 
-/// Takes a file's path and content.
-pub(super) type DefinitionParser<T> = fn(&str, &[u8]) -> Result<Defined<T>, Findings>;
-
-impl<T: Clone> ParsedFiles<T> {
-    pub(super) fn parse(
-        &self,
-        file: &str,
-        bytes: &[u8],
-        parser: DefinitionParser<T>,
-    ) -> Result<Defined<T>, Findings> {
+impl<T: Clone + DeserializeOwned + JsonSchema> ParsedFiles<T> {
+    pub(super) fn parse(&self, file: &str, bytes: &[u8]) -> Result<Defined<T>, Findings> {
         let digest = Digest::of(bytes);
         if let Some(mut value) = self.find(&digest) {
             // Another file may have had the same content.
             value.file = Arc::from(file);
             return Ok(value);
         }
-        let value = parser(file, bytes)?;
+        let value = Defined::<T>::parse(file, bytes)?;
         let mut kept = self.0.lock();
         let load = kept.load;
         kept.values.insert(digest, (value.clone(), load));

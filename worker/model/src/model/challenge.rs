@@ -71,7 +71,7 @@ impl Model {
 
     /// Set if challenges are written to a DNS provider, and not to a zone of the cluster.
     pub fn dns_provider(&self) -> Option<ChallengeProvider> {
-        self.cluster.further.acme_dns()?.provider()
+        self.cluster.acme.as_ref()?.dns.as_ref()?.provider()
     }
 }
 
@@ -94,6 +94,8 @@ pub(super) fn derive_zone(model: &mut Model) {
         vars: Default::default(),
         ..Zone::clone(parent)
     };
+    // The parent has the `roles` that chose its secondaries, and any finding about them.
+    zone.secondaries.roles = None;
     // Servers of others do not know this zone, and no order could wait for them.
     if !zone.secondaries.address.is_empty() {
         let servers = zone.nameservers.iter();

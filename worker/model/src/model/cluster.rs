@@ -17,8 +17,8 @@ use super::recipient::Recipient;
 use super::regressions::{OnRegression, RegressionId, RegressionPolicy};
 use super::scalars::{OneOrMany, Percent, Seconds, Several};
 use super::selector::Selector;
-use crate::collect::CollectMap as _;
 use crate::ids::{ClusterName, ComponentName, NodeName};
+use crate::pin::ComponentPin;
 use crate::yaml::At;
 
 /// The settings of the whole cluster.
@@ -45,9 +45,8 @@ pub struct Cluster {
     /// The network for traffic between nodes: site instances, zone transfers and forwards. With a
     /// list, two nodes use the first network that they share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "first_internal")]
     #[schemars(schema_with = "internal_schema")]
-    pub internal: Option<At<Label>>,
+    internal: Option<Several<Label>>,
     /// Waves, deadlines and safety limits of rolls.
     #[serde(default)]
     pub policy: Policy,
@@ -58,9 +57,37 @@ pub struct Cluster {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<Secrets>,
     /// Cluster-wide settings of each component, by name.
-    #[serde(default, deserialize_with = "variables_only")]
-    #[schemars(with = "BTreeMap<ComponentName, WrittenOverride>")]
+    #[serde(default)]
     pub components: BTreeMap<ComponentName, ComponentOverride>,
+    /// The components of Windlass that the cluster uses, and their release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub built_in: Option<ComponentPin>,
+    /// With `with-first-data`, which `init` writes, the first database or volume brings backups.
+    /// Windlass then removes the key. Delete it earlier if the cluster needs no backups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backups: Option<BackupStart>,
+}
+
+impl Cluster {
+    /// The networks of `internal`, the preferred one first.
+    pub fn internals(&self) -> &[At<Label>] {
+        self.internal.as_deref().unwrap_or_default()
+    }
+
+    /// The nodes that `components.NAME.on` chooses for a component.
+    pub fn placement(&self, component: &str) -> Option<&At<Selector>> {
+        self.components.get(component)?.on.as_ref()
+    }
+
+    pub(super) fn placements(&self) -> impl Iterator<Item = &At<Selector>> {
+        let entries = self.components.values();
+        entries.filter_map(|entry| entry.on.as_ref())
+    }
+
+    /// Whether the first database or volume will bring backups.
+    pub fn awaits_backups(&self) -> bool {
+        self.backups == Some(BackupStart::WithFirstData)
+    }
 }
 
 /// The encrypted secrets of the repository.
@@ -95,21 +122,9 @@ pub struct ComponentOverride {
     /// Overrides the component's variables on all nodes. A node's own `vars` take precedence.
     #[serde(default)]
     pub vars: Map<String, Value>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename = "ComponentOverride", deny_unknown_fields)]
-pub(super) struct WrittenOverride {
-    /// Overrides the component's variables on all nodes. A node's own `vars` take precedence.
-    #[serde(default)]
-    vars: Map<String, Value>,
     /// The nodes that get the component. Default: `on` of its component.yaml.
-    pub(super) on: Option<At<Selector>>,
-}
-
-fn first_internal<'de, D: Deserializer<'de>>(from: D) -> Result<Option<At<Label>>, D::Error> {
-    let all = Option::<Several<Label>>::deserialize(from)?;
-    Ok(all.and_then(|all| all.first().cloned()))
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on: Option<At<Selector>>,
 }
 
 fn internal_schema(generator: &mut SchemaGenerator) -> Schema {
@@ -118,28 +133,16 @@ fn internal_schema(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({ "anyOf": [one, several] })
 }
 
-fn variables_only<'de, D: Deserializer<'de>>(
-    from: D,
-) -> Result<BTreeMap<ComponentName, ComponentOverride>, D::Error> {
-    Ok(variables_of(&BTreeMap::deserialize(from)?))
-}
-
-pub(super) fn variables_of(
-    written: &BTreeMap<ComponentName, WrittenOverride>,
-) -> BTreeMap<ComponentName, ComponentOverride> {
-    let plain = |(name, WrittenOverride { vars, .. })| (name, ComponentOverride { vars });
-    written.clone().into_iter().map(plain).collect_map()
-}
-
 /// How a roll proceeds, and what stops it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(from = "WrittenPolicy")]
+#[serde(deny_unknown_fields, default)]
 pub struct Policy {
     /// The waves, each a count, a share of the roll's nodes (`30%`, rounded down, at least one) or
     /// a list of nodes. Remaining nodes go one at a time.
     pub serial: Vec<At<Wave>>,
     /// How long a node's gates must keep passing before the next turn.
     pub min_healthy_time: At<Seconds>,
+    pub soak_turns: SoakTurns,
     /// How long a node may take to become healthy.
     pub healthy_deadline: At<Seconds>,
     /// How long the roll may continue without any node becoming healthy. It starts anew after a
@@ -162,48 +165,13 @@ pub struct Policy {
     /// Blocks all rolls until it is removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lock: Option<Lock>,
-}
-
-/// How a roll proceeds, and what stops it.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename = "Policy", deny_unknown_fields, default)]
-#[schemars(inline)]
-pub(super) struct WrittenPolicy {
-    /// The waves, each a count, a share of the roll's nodes (`30%`, rounded down, at least one) or
-    /// a list of nodes. Remaining nodes go one at a time.
-    serial: Vec<At<Wave>>,
-    /// How long a node's gates must keep passing before the next turn.
-    min_healthy_time: At<Seconds>,
-    pub(super) soak_turns: SoakTurns,
-    /// How long a node may take to become healthy.
-    healthy_deadline: At<Seconds>,
-    /// How long the roll may continue without any node becoming healthy. It starts anew after a
-    /// node's actions, which have their own timeouts.
-    progress_deadline: At<Seconds>,
-    /// The rollback timer: how long a changed node waits for a new SSH connection before it rolls
-    /// back automatically.
-    reconnect_deadline: At<Seconds>,
-    on_failure: OnFailure,
-    on_newer_commit: OnNewerCommit,
-    unreachable: Unreachable,
-    drift: Drift,
-    on_divergence: OnDivergence,
-    /// How many nodes of each role must be reachable before a roll starts, such as `{ edge: 2 }`.
-    quorum: BTreeMap<Label, At<u32>>,
-    /// Guards against mass deletion.
-    limits: Limits,
-    /// Periods in which nothing is rolled.
-    freeze: Vec<At<Freeze>>,
-    /// Blocks all rolls until it is removed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    lock: Option<Lock>,
-    on_regression: OnRegression,
+    pub on_regression: OnRegression,
     /// Intended regressions, as the roll's report names them.
-    accept: Vec<RegressionId>,
+    pub accept: Vec<RegressionId>,
 }
 
-impl WrittenPolicy {
-    pub(super) fn regressions(&self) -> RegressionPolicy {
+impl Policy {
+    pub fn regressions(&self) -> RegressionPolicy {
         RegressionPolicy {
             on_regression: self.on_regression,
             accept: self.accept.clone(),
@@ -211,34 +179,7 @@ impl WrittenPolicy {
     }
 }
 
-impl From<WrittenPolicy> for Policy {
-    fn from(written: WrittenPolicy) -> Self {
-        Self {
-            serial: written.serial,
-            min_healthy_time: written.min_healthy_time,
-            healthy_deadline: written.healthy_deadline,
-            progress_deadline: written.progress_deadline,
-            reconnect_deadline: written.reconnect_deadline,
-            on_failure: written.on_failure,
-            on_newer_commit: written.on_newer_commit,
-            unreachable: written.unreachable,
-            drift: written.drift,
-            on_divergence: written.on_divergence,
-            quorum: written.quorum,
-            limits: written.limits,
-            freeze: written.freeze,
-            lock: written.lock,
-        }
-    }
-}
-
 impl Default for Policy {
-    fn default() -> Self {
-        WrittenPolicy::default().into()
-    }
-}
-
-impl Default for WrittenPolicy {
     fn default() -> Self {
         let seconds = |seconds| At::nowhere(Seconds::new(seconds));
         Self {
@@ -264,7 +205,7 @@ impl Default for WrittenPolicy {
 }
 
 /// When a cluster gets its backups.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackupStart {
     /// In the commit that adds the first database or volume.

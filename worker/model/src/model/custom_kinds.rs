@@ -10,7 +10,7 @@ use super::files::{self, brought_kinds};
 use super::kind_schema::KindSchema;
 use super::names::Label;
 use super::references::References;
-use super::{Defined, ModelCache, written};
+use super::{Defined, ModelCache};
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
 use crate::snapshot::{Snapshot, SnapshotEntry};
@@ -124,7 +124,7 @@ fn definitions(
                 continue;
             }
         };
-        match cache.own.parse(path, bytes, written::plain) {
+        match cache.own.parse(path, bytes) {
             Ok(mut definition) => {
                 if let Some(schema) = schema {
                     findings.extend(schema.fit(&mut definition, bytes));

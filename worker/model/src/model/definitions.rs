@@ -11,11 +11,9 @@ mod site;
 
 pub use access::{Auth, Client};
 pub use certificate::*;
-pub(super) use forward::WrittenForward;
 pub use forward::*;
 pub use node::*;
 pub use own_vars::OwnVars;
 pub use placement::*;
-pub(super) use placement::{PlacementForm, UpstreamForm};
 pub use redirect::{Redirect, RedirectUrl};
 pub use site::*;

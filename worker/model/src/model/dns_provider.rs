@@ -1,4 +1,4 @@
-//! `acme.dns` for zones that stay at a provider: the worker writes the challenge records there.
+//! `acme.dns`: the worker writes challenge records to the cluster's name servers, or to a provider.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,17 +9,16 @@ use crate::yaml::At;
 const CLOUDFLARE_SECRET: &str = "cloudflare_token";
 
 /// Where the worker writes the records for DNS challenges.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Dynamic", deny_unknown_fields, default)]
-#[schemars(inline)]
-pub(crate) struct WrittenChallengeZone {
+pub struct ChallengeZone {
     /// The challenge zone, which only the worker writes to. Unless it has a file in `zones/`, it is
     /// served like its parent zone. Default: `acme` below `domain`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) zone: Option<At<DomainName>>,
+    pub zone: Option<At<DomainName>>,
     /// The network in which the worker queries the name servers. Default: the edge network.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) network: Option<At<Label>>,
+    pub network: Option<At<Label>>,
     /// The DNS provider whose API receives the records, instead of the cluster's own name servers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) provider: Option<At<BuiltInProvider>>,
@@ -60,7 +59,7 @@ impl ChallengeProvider {
     }
 }
 
-impl WrittenChallengeZone {
+impl ChallengeZone {
     pub(super) fn provider(&self) -> Option<ChallengeProvider> {
         let secret = self.secret.as_deref().cloned();
         match self.provider.as_deref() {

@@ -9,12 +9,13 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
-use super::cache::{DefinitionParser, ModelCache, ParsedFiles};
+use super::cache::{ModelCache, ParsedFiles};
 use super::references::References;
 use super::{
     Cluster, Defined, Model, Node, accepted, compose, conflicts, crosscheck, custom_kinds, files,
-    placement, written,
+    placement,
 };
 use crate::codes::definitions as codes;
 use crate::finding::{Finding, Findings, Location};
@@ -68,11 +69,8 @@ fn unresolved_pin(snapshot: &Snapshot, cache: &ModelCache) -> Option<Findings> {
     if PinExpansion::of(snapshot).is_some() {
         return None;
     }
-    match cache
-        .clusters
-        .parse(CLUSTER, snapshot.file(CLUSTER)?, written::cluster)
-    {
-        Ok(cluster) => Some(Findings::from_iter([cluster.further.pin()?.unknown()])),
+    match cache.clusters.parse(CLUSTER, snapshot.file(CLUSTER)?) {
+        Ok(cluster) => Some(Findings::from_iter([cluster.built_in.as_ref()?.unknown()])),
         Err(mut errors) => pin::is_unresolved(snapshot).then(|| {
             errors.extend(conflicts::unresolved(snapshot));
             errors.sorted()
@@ -115,23 +113,11 @@ pub fn cluster_name(snapshot: &Snapshot) -> Option<ClusterName> {
 
 fn model(snapshot: &Snapshot, cache: &ModelCache, findings: &mut Findings) -> Option<Model> {
     let cluster = cluster(snapshot, cache, findings);
-    let nodes = kind(snapshot, "nodes", &cache.nodes, written::node, findings);
-    let sites = kind(snapshot, "sites", &cache.sites, written::site, findings);
-    let zones = kind(snapshot, "zones", &cache.zones, written::zone, findings);
-    let forwards = kind(
-        snapshot,
-        "forwards",
-        &cache.forwards,
-        written::forward,
-        findings,
-    );
-    let certificates = kind(
-        snapshot,
-        "certificates",
-        &cache.certificates,
-        written::plain,
-        findings,
-    );
+    let nodes = kind(snapshot, "nodes", &cache.nodes, findings);
+    let sites = kind(snapshot, "sites", &cache.sites, findings);
+    let zones = kind(snapshot, "zones", &cache.zones, findings);
+    let forwards = kind(snapshot, "forwards", &cache.forwards, findings);
+    let certificates = kind(snapshot, "certificates", &cache.certificates, findings);
     let mut references = References {
         incomplete: findings.has_errors(),
         ..References::default()
@@ -173,7 +159,7 @@ fn cluster(
         }
         return None;
     };
-    let parsed = cache.clusters.parse(CLUSTER, bytes, written::cluster);
+    let parsed = cache.clusters.parse(CLUSTER, bytes);
     parsed.map_err(|errors| findings.extend(errors)).ok()
 }
 
@@ -192,13 +178,12 @@ fn kind<K, T>(
     snapshot: &Snapshot,
     folder: &str,
     store: &ParsedFiles<T>,
-    parser: DefinitionParser<T>,
     findings: &mut Findings,
 ) -> BTreeMap<K, Defined<T>>
 where
     K: FromStr + Ord + Send,
     K::Err: Display,
-    T: Clone + Send + Sync,
+    T: Clone + DeserializeOwned + JsonSchema + Send + Sync,
 {
     let prefix = format!("{folder}/");
     let files: Vec<(&str, &str, &[u8])> = snapshot
@@ -216,7 +201,7 @@ where
     let results: Vec<Result<(K, Defined<T>), Findings>> = files
         .into_par_iter()
         .map(|(path, stem, bytes)| {
-            let value = store.parse(path, bytes, parser);
+            let value = store.parse(path, bytes);
             let name = stem.parse().map_err(|error: K::Err| {
                 let finding = Finding::error(codes::BAD_FILE_NAME, error.to_string());
                 Finding {

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 mod accepted;
@@ -30,7 +32,6 @@ pub mod freeze;
 pub mod git_address;
 mod holders;
 pub mod http_routing;
-mod jumps;
 #[cfg_attr(not(feature = "json-schema"), path = "no_kind_schema.rs")]
 mod kind_schema;
 #[cfg(feature = "json-schema")]
@@ -58,7 +59,6 @@ mod stacks;
 pub mod traffic;
 pub mod trusted_proxies;
 mod unread_paths;
-pub mod written;
 pub mod zone;
 
 pub use accepted::without_accepted;
@@ -86,12 +86,11 @@ pub use recipient::Recipient;
 pub use renamed::host_keys;
 pub use retired::Retired;
 pub use unread_paths::UnreadPaths;
-pub use written::FurtherKeys;
 pub use zone::{Record, RecordType, Zone};
 
-use crate::finding::Location;
+use crate::finding::{Findings, Location};
 use crate::ids::NodeName;
-use crate::yaml::At;
+use crate::yaml::{self, At};
 use names::{DomainName, HostName, Label};
 
 /// A definition with the file it came from.
@@ -103,7 +102,6 @@ pub struct Defined<T> {
     pub(crate) beside: Vec<Arc<str>>,
     /// Only those of the repository's own kinds have any.
     secrets: Vec<definition_secrets::NamedSecret>,
-    pub(crate) further: FurtherKeys,
     /// The stack whose JSON is the value.
     stack: Option<Arc<stack::Stack>>,
 }
@@ -123,9 +121,16 @@ impl<T> Defined<T> {
             value,
             secrets,
             beside: Vec::new(),
-            further: FurtherKeys::default(),
             stack: None,
         }
+    }
+
+    fn parse(file: &str, bytes: &[u8]) -> Result<Self, Findings>
+    where
+        T: DeserializeOwned + JsonSchema,
+    {
+        let value = yaml::parse(file, bytes)?;
+        Ok(Self::new(Arc::from(file), Arc::new(value)))
     }
 
     /// The place of a value in the definition's file.
@@ -138,10 +143,6 @@ impl<T> Defined<T> {
         Location::file(&*self.file)
     }
 
-    pub fn further(&self) -> &FurtherKeys {
-        &self.further
-    }
-
     pub fn files_beside(&self) -> &[Arc<str>] {
         &self.beside
     }
@@ -152,28 +153,6 @@ impl<T> Defined<T> {
         T: Clone,
     {
         Arc::make_mut(&mut self.value)
-    }
-}
-
-impl Defined<Node> {
-    /// The nodes through which the worker reaches it, in the order in which they are tried.
-    pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
-        self.ssh.jump.iter().chain(self.further.later_jumps())
-    }
-}
-
-impl Defined<Forward> {
-    /// Whether the target stack has these very ports on the node. The firewall then opens them, and
-    /// no carrier listens.
-    pub fn is_direct(&self, listen: ports::PortRange, node: &NodeName) -> bool {
-        let is_same = |port: At<scalars::Port>| [listen.first, listen.last] == [port.get(); 2];
-        self.further.instances.contains(node) && self.to.port.is_none_or(is_same)
-    }
-
-    /// The node to which `listener` forwards: itself if it runs the target stack.
-    pub fn target_of(&self, listener: &NodeName) -> Option<&NodeName> {
-        let local = self.further.instances.iter().find(|node| *node == listener);
-        local.or(self.to.node.as_deref())
     }
 }
 

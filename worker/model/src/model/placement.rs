@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::definitions::{Node, Placement, Site, Upstream};
+use super::definitions::{Node, Placement, Site};
 use super::names::Label;
 use super::{Defined, Model};
 use crate::codes::definitions as codes;
@@ -66,16 +66,20 @@ impl Model {
 
     /// The roles in all `roles` and in `components.NAME.on`, each with its file.
     pub fn listed_roles(&self) -> impl Iterator<Item = (&str, &At<Label>)> {
-        fn of<T>(definition: &Defined<T>) -> impl Iterator<Item = (&str, &At<Label>)> {
-            let further = &definition.further;
-            let overrides = further.placements().flat_map(|on| on.roles());
-            let roles = further.roles().unwrap_or_default().iter().chain(overrides);
+        fn of<'a, T>(
+            definition: &'a Defined<T>,
+            roles: Option<&'a [At<Label>]>,
+        ) -> impl Iterator<Item = (&'a str, &'a At<Label>)> {
+            let roles = roles.into_iter().flatten();
             roles.map(|role| (&*definition.file, role))
         }
-        of(&self.cluster)
-            .chain(self.sites.values().flat_map(of))
-            .chain(self.forwards.values().flat_map(of))
-            .chain(self.zones.values().flat_map(of))
+        let overrides = self.cluster.placements();
+        let zones = self.zones.values();
+        overrides
+            .flat_map(|on| of(&self.cluster, Some(on.roles())))
+            .chain(self.sites.values().flat_map(|it| of(it, it.roles())))
+            .chain(self.forwards.values().flat_map(|it| of(it, it.roles())))
+            .chain(zones.flat_map(|it| of(it, it.secondaries.roles.as_deref())))
     }
 }
 
@@ -91,20 +95,21 @@ impl Node {
     }
 }
 
-/// A placement by `roles` is parsed as an empty list of nodes, which is filled here.
+/// Finds the nodes that the `roles` of sites, forwards and secondaries stand for.
 pub(super) fn resolve_roles(model: &mut Model, findings: &mut Findings) {
     for site in model.sites.values_mut() {
-        if let Some(nodes) = chosen_by_roles(site, &model.nodes, findings) {
-            site.make_mut().on = Some(Upstream::Nodes(nodes));
+        if let Some(nodes) = chosen_by_roles(site, site.roles(), &model.nodes, findings) {
+            site.make_mut().chosen = nodes;
         }
     }
     for forward in model.forwards.values_mut() {
-        if let Some(nodes) = chosen_by_roles(forward, &model.nodes, findings) {
-            forward.make_mut().on = Placement::Nodes(nodes);
+        if let Some(nodes) = chosen_by_roles(forward, forward.roles(), &model.nodes, findings) {
+            forward.make_mut().chosen = nodes;
         }
     }
     for zone in model.zones.values_mut() {
-        if let Some(nodes) = chosen_by_roles(zone, &model.nodes, findings) {
+        let roles = zone.secondaries.roles.as_deref();
+        if let Some(nodes) = chosen_by_roles(zone, roles, &model.nodes, findings) {
             zone.make_mut().secondaries.placement = Some(Placement::Nodes(nodes));
         }
     }
@@ -113,10 +118,11 @@ pub(super) fn resolve_roles(model: &mut Model, findings: &mut Findings) {
 /// Each node has the place of the role that chose it.
 fn chosen_by_roles<T>(
     definition: &Defined<T>,
+    roles: Option<&[At<Label>]>,
     nodes: &BTreeMap<NodeName, Defined<Node>>,
     findings: &mut Findings,
 ) -> Option<Vec<At<NodeName>>> {
-    let roles = definition.further.roles()?;
+    let roles = roles?;
     if roles.is_empty() {
         let finding = Finding::error(codes::EMPTY_LIST, "`roles` is empty");
         let finding = finding.at(definition.whole());

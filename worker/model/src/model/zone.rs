@@ -7,7 +7,6 @@ mod record_type;
 mod secondaries;
 
 pub use record_type::RecordType;
-pub(super) use secondaries::WrittenSecondaries;
 pub use secondaries::{Secondaries, SecondaryAddress};
 
 use super::definitions::{OwnVars, Placement};

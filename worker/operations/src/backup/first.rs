@@ -35,7 +35,7 @@ pub(crate) fn bring(
         return Ok(Vec::new());
     }
     let offer = coverage::gap_line(&layout);
-    if !model.cluster.further().awaits_backups() {
+    if !model.cluster.awaits_backups() {
         return Ok(Vec::from_iter(offer.filter(|_| adds_data(change, &layout))));
     }
     let mut secrets = model.cluster.secrets.iter();

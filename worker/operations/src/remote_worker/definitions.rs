@@ -97,7 +97,7 @@ pub(super) fn set_up_acme<'a>(
 
 /// In the internal network if every node is in it, because a provider may filter the public one.
 fn challenge_address(model: &Model, host: &WorkerHost) -> String {
-    let internal = model.cluster.internal.as_ref().filter(|network| {
+    let internal = model.cluster.internals().first().filter(|network| {
         model
             .nodes
             .values()

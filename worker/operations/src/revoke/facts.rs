@@ -160,17 +160,15 @@ fn component_entries(
 ) -> Result<Vec<ComponentEntry>> {
     let mut entries = Vec::new();
     for folder in components.iter().filter(|it| !it.nodes(model).is_empty()) {
-        let renewals = folder.renewals();
         for entry in &folder.definition.secrets {
             let named = model.named_secrets(&entry.name, &folder.file).into_iter();
             let stored = encrypted_secrets::all(snapshot).map(|secret| secret.name);
             let secrets =
                 (named.map(|(name, _)| name)).chain(stored.filter(|it| entry.is_stored_as(it)));
-            let renewal = renewals.iter().find(|(own, _)| *own == entry);
             entries.push(ComponentEntry {
                 component: folder.name().clone(),
                 name: entry.name.value.clone(),
-                renewal: renewal.map(|(_, how)| (*how).clone()),
+                renewal: entry.renew.clone(),
                 secrets: secrets.map(str::to_owned).collect(),
             });
         }

@@ -10,7 +10,8 @@ use ipnet::IpNet;
 use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_model::model::dns_failover::DNS_FAILOVER;
-use windlass_model::model::{Cluster, Defined, Node, written};
+use windlass_model::model::{Cluster, Defined, Node};
+use windlass_model::yaml;
 use windlass_report::report::message::{Step, Text};
 
 use super::addresses::{self, PublicAddress, is_global};
@@ -89,7 +90,7 @@ impl NewMachine {
         change: &mut RepoChange,
         choices: &NodeChoices,
     ) -> Result<EnrolledNode> {
-        let cluster = written::cluster(CLUSTER, change.text(CLUSTER)?.as_bytes())
+        let cluster = yaml::parse::<Cluster>(CLUSTER, change.text(CLUSTER)?.as_bytes())
             .map_err(|errors| change.refusal(&errors))?;
         let others = if cluster.order.is_empty() {
             Others::new()

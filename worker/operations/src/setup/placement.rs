@@ -114,7 +114,7 @@ pub(crate) fn private_network(
         *name != model.cluster.edge.network.as_str()
             && addresses.all(|address| !is_global(&address.value))
     };
-    let internal = model.cluster.internal.as_ref().map(|name| name.as_str());
+    let internal = model.cluster.internals().first().map(|name| name.as_str());
     let mesh = model.cluster.networks.contains_key(MESH).then_some(MESH);
     let named = set.as_ref().and_then(Value::as_str).or(mesh);
     Ok(named

@@ -12,16 +12,13 @@ use windlass_render::component::secret_entry::KeyKind;
 
 pub struct WantedSecret {
     pub kind: KeyKind,
-    is_password: bool,
 }
 
 impl WantedSecret {
     pub fn generate(&self, name: &str) -> anyhow::Result<SecretText> {
-        if self.is_password && (name.ends_with("_64") || name.ends_with("key_base")) {
+        if self.kind == KeyKind::Password && (name.ends_with("_64") || name.ends_with("key_base")) {
             // Phoenix refuses a shorter SECRET_KEY_BASE.
             generate::hexadecimal(64)
-        } else if self.is_password {
-            generate::password()
         } else {
             generate::secret(self.kind, name)
         }
@@ -37,14 +34,16 @@ pub fn wanted(snapshot: &Snapshot) -> anyhow::Result<BTreeMap<String, WantedSecr
     )?;
     let mut wanted = BTreeMap::new();
     for (name, recipe) in model.secrets_to_make() {
-        let (kind, is_password) = (KeyKind::Random, recipe == SecretRecipe::Password);
-        wanted.insert(name.to_owned(), WantedSecret { kind, is_password });
+        let kind = match recipe {
+            SecretRecipe::Password => KeyKind::Password,
+            SecretRecipe::Random => KeyKind::Random,
+        };
+        wanted.insert(name.to_owned(), WantedSecret { kind });
     }
     for folder in components.iter() {
         for (name, entry) in folder.declared_secrets(&model) {
             if let Some(kind) = entry.make {
-                let is_password = folder.makes_password(entry);
-                wanted.insert(name, WantedSecret { kind, is_password });
+                wanted.insert(name, WantedSecret { kind });
             }
         }
     }

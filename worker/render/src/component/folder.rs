@@ -10,11 +10,10 @@ use windlass_model::model::clauses::{Clause, single_path};
 use windlass_model::model::{Defined, Model, Node};
 use windlass_model::yaml::At;
 
+use super::actions::Action;
 use super::format::{Component, Selector};
 use super::gate_templates::GateTemplates;
-use super::keys::ComponentKeys;
-use super::secret_entry::{SecretEntry, SecretRenewal};
-use super::tasks::ComponentTasks;
+use super::secret_entry::SecretEntry;
 use super::variables::VarTypes;
 
 #[derive(Debug)]
@@ -24,11 +23,8 @@ pub struct Folder {
     pub file: String,
     /// Path below the folder → content; without the tests.
     pub(crate) files: BTreeMap<String, Arc<[u8]>>,
-    pub(crate) keys: ComponentKeys,
     /// Of everything that rendering takes from the folder.
     pub(crate) digest: Digest,
-    pub(crate) tasks: ComponentTasks,
-    /// The gates in `definition` have placeholders for these.
     pub(crate) gate_templates: GateTemplates,
     /// The defaults in `definition` have the normal form of these.
     pub(crate) var_types: VarTypes,
@@ -71,7 +67,7 @@ impl Folder {
 
     /// Its nodes: as cluster.yaml says, else as it says itself.
     pub(crate) fn selector<'a>(&'a self, model: &'a Model) -> &'a Selector {
-        let overridden = model.cluster.further().placement(self.name().as_str());
+        let overridden = model.cluster.placement(self.name().as_str());
         overridden.map_or(&self.definition.on, |on| &on.value)
     }
 
@@ -109,37 +105,31 @@ impl Folder {
         &self.var_types
     }
 
-    /// As `Component::needs_looks`, with the entries of `watch` that scheduled tasks bring.
+    /// Whether something of it may be asked or run between rolls, whatever it comes after.
     pub fn needs_looks(&self) -> bool {
-        let mut tasks = self.tasks.entries.values();
-        self.definition.needs_looks() || tasks.any(|task| task.at.is_some() || task.turn)
+        let own = &self.definition;
+        own.members.is_some()
+            || own.apply.iter().any(Action::is_once)
+            || !own.watch.is_empty()
+            || own
+                .tasks
+                .values()
+                .any(|task| task.at.is_some() || task.turn)
     }
 
     /// `members.elected_by`.
     pub fn elector(&self) -> Option<&At<ComponentName>> {
-        self.keys.of_members()?.elected_by.as_ref()
+        self.definition.members.as_ref()?.elected_by.as_ref()
     }
 
     /// Whether an entry of `watch` has `summary`.
     pub fn has_summary(&self) -> bool {
-        self.tasks
-            .watch
-            .values()
-            .any(|keys| keys.summary == Some(true))
+        let mut entries = self.definition.watch.iter();
+        entries.any(|entry| entry.summary == Some(true))
     }
 
     pub fn has_rolling_tasks(&self) -> bool {
-        self.tasks.entries.values().any(|task| task.turn)
-    }
-
-    /// Whether the entry says `make: password`.
-    pub fn makes_password(&self, entry: &SecretEntry) -> bool {
-        self.keys.is_password(entry.as_str())
-    }
-
-    /// The entries of `secrets` that have `renew`.
-    pub fn renewals(&self) -> Vec<(&SecretEntry, &SecretRenewal)> {
-        self.keys.renewals().collect()
+        self.definition.tasks.values().any(|task| task.turn)
     }
 
     /// Whether every node has it, retired ones too.

@@ -1,6 +1,8 @@
 //! The format of `components/<name>/component.yaml`. It has structs with optional keys instead of
 //! tagged enums, because the YAML parser loses the places of values inside tagged ones.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -12,13 +14,15 @@ use super::actions::{Action, CheckEntry, QuestionEntry};
 use super::definition_vars::DefinitionVars;
 use super::members::MembersEntry;
 use super::offers::Offers;
-use super::secret_entry::SecretEntry;
-use crate::gates::{GateEntry, WrittenGate};
+use super::secret_entry::{self, SecretEntry};
+use super::task_entry::TaskEntry;
+use super::units::{self, UnitEntry};
+use crate::gates::{WatchEntry, WrittenGate};
 
 pub use windlass_model::model::selector::Selector;
 
 /// One system on the nodes: its files, checks, actions and gates.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Component {
     /// The name of the component's folder.
@@ -54,12 +58,14 @@ pub struct Component {
     /// The secrets that templates see as `secrets.<name>`. `sites.auth`, `zones.key`,
     /// `<kind>.<key>`, `stacks.*` and `offers.<list>.<key>` stand for all secrets named in those
     /// places.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "secret_entry::read")]
+    #[schemars(schema_with = "secret_entry::schema", extend("default" = []))]
     pub secrets: Vec<SecretEntry>,
     /// Its systemd units (templates). A stopped unit raises an alert, failure reports quote their
     /// logs, and a rollback restores their state.
-    #[serde(default)]
-    pub units: Vec<At<String>>,
+    #[serde(default, deserialize_with = "units::read")]
+    #[schemars(schema_with = "units::schema", extend("default" = []))]
+    pub units: Vec<UnitEntry>,
     /// The files to install.
     #[serde(default)]
     pub files: Vec<FileEntry>,
@@ -71,45 +77,56 @@ pub struct Component {
     pub takeover: Vec<QuestionEntry>,
     /// Actions to run, in order, when the component's files have changed.
     #[serde(default)]
+    #[schemars(extend("default" = []))]
     pub apply: Vec<Action>,
     /// Actions that take the node out of service before its files change.
     #[serde(default)]
+    #[schemars(extend("default" = []))]
     pub drain: Vec<Action>,
     /// Actions that put the node back into service.
     #[serde(default)]
+    #[schemars(extend("default" = []))]
     pub undrain: Vec<Action>,
     /// Actions to run after the component's files were removed. They also run when its first
     /// release is rolled back, unless its units were already in use.
     #[serde(default)]
+    #[schemars(extend("default" = []))]
     pub remove: Vec<Action>,
     /// Gates that must pass before a node's turn.
     #[serde(default)]
-    #[schemars(with = "Vec<WrittenGate>")]
-    pub before: Vec<GateEntry>,
+    #[schemars(extend("default" = []))]
+    pub(crate) before: Vec<WrittenGate>,
     /// Gates that must pass after a node's turn.
     #[serde(default)]
-    #[schemars(with = "Vec<WrittenGate>")]
-    pub gates: Vec<GateEntry>,
+    #[schemars(extend("default" = []))]
+    pub(crate) gates: Vec<WrittenGate>,
     /// Gates that are probed between rolls. A failure raises an alert, but blocks no roll.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(with = "Vec<WrittenGate>")]
-    pub watch: Vec<GateEntry>,
+    #[serde(default)]
+    pub(crate) watch: Vec<WatchEntry>,
     /// Makes the component a clustered service, which requires `units`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<MembersEntry>,
     /// Ports and custom lists that the templates of all components can read.
     #[serde(default, skip_serializing_if = "Offers::is_empty")]
     pub offers: Offers,
+    /// Commands for `windlass run` and for timers, by name.
+    #[serde(default)]
+    pub(crate) tasks: BTreeMap<String, TaskEntry>,
+    /// Like `after`, for components that the repository may lack. `windlass component add` does not add them.
+    #[serde(default)]
+    pub wants: Vec<At<ComponentName>>,
+    /// Set this on a second carrier of a protocol. It then gets a forward without `by` only if the node has no other carrier.
+    #[serde(default)]
+    pub fallback: At<bool>,
+    /// The type of each variable in `vars` and `definition_vars`.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub var_types: Value,
 }
 
 impl Component {
-    /// Its lists of gates, with their keys.
-    pub(crate) fn gate_lists(&self) -> [(&'static str, &[GateEntry]); 3] {
-        [
-            ("before", &self.before),
-            ("gates", &self.gates),
-            ("watch", &self.watch),
-        ]
+    /// The entries of `watch`, each with its name, such as `watch[0]`.
+    pub(crate) fn watch_entries(&self) -> impl Iterator<Item = (String, &WatchEntry)> {
+        let entries = self.watch.iter().enumerate();
+        entries.map(|(index, entry)| (format!("watch[{index}]"), entry))
     }
 
     /// Its lists of actions, with their keys.
@@ -125,12 +142,6 @@ impl Component {
 
     pub(crate) fn bootstrap(&self) -> &[Action] {
         self.members.as_ref().map_or(&[], |own| &own.bootstrap)
-    }
-
-    /// Whether something of it may be asked or run between rolls, whatever it comes after.
-    pub fn needs_looks(&self) -> bool {
-        let has_once = self.apply.iter().any(|action| action.once.value);
-        self.members.is_some() || has_once || !self.watch.is_empty()
     }
 }
 
@@ -248,7 +259,9 @@ gates:
         assert_eq!(component.files[0].path.line, 7);
         let when = component.apply[0].when.as_ref().unwrap();
         assert_eq!(when.iter().next().unwrap().as_str(), "/etc/haproxy/**");
-        assert_eq!(component.gates[1].closed.as_ref().unwrap().tcp.get(), 3306);
+        let mut no_node = |_: &str, _: &At<String>| Ok(None);
+        let gate = component.gates[1].fill("c.yaml", &mut no_node).unwrap();
+        assert_eq!(gate.entry.closed.unwrap().tcp.get(), 3306);
     }
 
     #[test]

@@ -1,18 +1,22 @@
-//! Keeps a component's gates as they are written, until a node is rendered.
+//! A component's gates before any node is rendered, and the templates in their values.
 
 use std::collections::BTreeMap;
 
 use windlass_model::finding::Finding;
 use windlass_model::yaml::At;
 
-use crate::gates::{GateEntry, WrittenGate};
+use super::format::Component;
+use crate::gates::{GateEntry, WatchEntry, WrittenGate};
 
 #[derive(Debug, Default)]
 pub(crate) struct GateTemplates {
     /// By the name of the entry, such as `gates[0]`.
     pub(crate) written: BTreeMap<String, WrittenGate>,
-    /// The templates that `GateEntry` has no room for.
+    /// The templates whose results are read as ports, durations and the like.
     pub(crate) values: Vec<ValueTemplate>,
+    before: Vec<GateEntry>,
+    gates: Vec<GateEntry>,
+    watch: Vec<GateEntry>,
 }
 
 #[derive(Debug)]
@@ -25,8 +29,26 @@ pub(crate) struct ValueTemplate {
 }
 
 impl GateTemplates {
-    /// Returns the gates with placeholders for these templates, which is enough to check their form.
-    pub(super) fn add(
+    pub(super) fn of(file: &str, component: &Component) -> Result<Self, Finding> {
+        let watch = component.watch.iter().map(WatchEntry::gate).collect();
+        let mut all = Self::default();
+        all.before = all.add(file, "before", component.before.clone())?;
+        all.gates = all.add(file, "gates", component.gates.clone())?;
+        all.watch = all.add(file, "watch", watch)?;
+        Ok(all)
+    }
+
+    /// The lists of gates, with their keys. Placeholders stand for `values`, which is enough to
+    /// check a gate's form.
+    pub(crate) fn lists(&self) -> [(&'static str, &[GateEntry]); 3] {
+        [
+            ("before", &self.before),
+            ("gates", &self.gates),
+            ("watch", &self.watch),
+        ]
+    }
+
+    fn add(
         &mut self,
         file: &str,
         list: &str,

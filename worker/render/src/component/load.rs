@@ -13,9 +13,9 @@ use windlass_model::snapshot::{Snapshot, SnapshotEntry, not_text};
 use windlass_model::{pin, yaml};
 
 use super::folder::Folder;
-use super::format::Carried;
-use super::keys::WrittenComponent;
-use super::{order, source_folders, validate, variables};
+use super::format::{Carried, Component};
+use super::gate_templates::GateTemplates;
+use super::{order, source_folders, tasks, validate, variables};
 
 /// Records what a folder is a copy of. It is no part of the component, so it changes no release.
 pub const ORIGIN_FILE: &str = ".origin";
@@ -143,6 +143,15 @@ fn by_folder(snapshot: &Snapshot) -> BTreeMap<&str, Files> {
     folders
 }
 
+/// Those of the `known` components that it `wants` count as named in `after`.
+fn order_after_wanted(component: &mut Component, known: &BTreeSet<&str>) {
+    for name in &component.wants {
+        if known.contains(name.as_str()) && !component.after.contains(name) {
+            component.after.push(name.clone());
+        }
+    }
+}
+
 fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Findings> {
     let file = format!("components/{name}/component.yaml");
     let Some(bytes) = files.get("component.yaml") else {
@@ -159,9 +168,8 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
             .at(Location::file(file))
             .hint(hint)]));
     };
-    let written: WrittenComponent = yaml::parse(&file, bytes)?;
-    let (mut definition, mut keys) = (written.base, written.extra);
-    keys.complete(&mut definition, known);
+    let mut definition: Component = yaml::parse(&file, bytes)?;
+    order_after_wanted(&mut definition, known);
     if definition.name.as_str() != name {
         let finding = Finding::error(
             codes::BAD_COMPONENT_VALUE,
@@ -175,8 +183,10 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
             .hint(format!("write `name: {name}`, or rename the folder"))]));
     }
     definition.files = source_folders::expand(definition.files, &file, &files)?;
-    let var_types = variables::declare(&file, bytes, &mut definition, &keys.var_types)?;
-    let (tasks, gate_templates) = keys.take_tasks_and_gates(&file, bytes, &mut definition)?;
+    let var_types = variables::declare(&file, bytes, &mut definition)?;
+    let gate_templates = GateTemplates::of(&file, &definition)
+        .map_err(|wrong| Findings::from_iter([wrong.in_component(&definition.name)]))?;
+    tasks::check(&file, bytes, &definition)?;
     let parts = files
         .iter()
         .flat_map(|(name, bytes)| [name.as_bytes(), bytes.as_ref()]);
@@ -185,9 +195,7 @@ fn read(name: &str, files: Files, known: &BTreeSet<&str>) -> Result<Folder, Find
         definition,
         file,
         files,
-        keys,
         digest,
-        tasks,
         gate_templates,
         var_types,
     })

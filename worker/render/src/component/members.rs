@@ -1,7 +1,8 @@
 //! `members` of `component.yaml`: what makes a component one system on several machines.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use windlass_model::ids::ComponentName;
 use windlass_model::model::scalars::Seconds;
 use windlass_model::yaml::At;
 
@@ -9,7 +10,7 @@ use super::actions::Action;
 
 /// How a clustered service is bootstrapped and joined. The commands are templates, and may run
 /// scripts of the component's folder.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MembersEntry {
     /// A read-only command whose last line is `none`, `out [id=ID] [position=N]` or
@@ -17,21 +18,18 @@ pub struct MembersEntry {
     pub state: At<String>,
     /// The address by which the service knows this member; other members get it as
     /// `$WINDLASS_ADDRESS`. Names and addresses in `nodes/` are recognised without it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<At<String>>,
     /// Actions that bootstrap the service from this node's data. Default: `apply`.
     #[serde(default)]
+    #[schemars(extend("default" = []))]
     pub bootstrap: Vec<Action>,
     /// Runs on a member if a new node has not joined after `apply`. Its output is the input of
     /// `join`, and is kept only in memory.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invite: Option<At<String>>,
     /// Runs on the new node, after `apply` and `invite`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<At<String>>,
     /// Runs on a member to remove another that is leaving, is dead and has lost its role, or was
     /// reinstalled. It may run twice.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forget: Option<At<String>>,
     /// How long all members must report the same state before the service is bootstrapped after a
     /// full outage.
@@ -41,6 +39,17 @@ pub struct MembersEntry {
     /// `forget`.
     #[serde(default = "ten_minutes")]
     pub deadline: At<Seconds>,
+    /// After a node bootstraps or joins, components that name this one in `after` or `wants` run `apply` there again. Use it if a rebuild loses what they deployed.
+    #[serde(default)]
+    pub reapply: bool,
+    /// Lets joins and `forget` overlap with those of other components that set it, unless `after` orders them.
+    #[serde(default)]
+    pub parallel: bool,
+    /// Lets `bootstrap` overlap in the same way, if no node has data yet.
+    #[serde(default)]
+    pub parallel_bootstrap: bool,
+    /// The clustered service in `after` that elects this one's primary. Warnings and drills then count that service's majority.
+    pub elected_by: Option<At<ComponentName>>,
 }
 
 impl MembersEntry {

@@ -7,7 +7,6 @@ pub mod definition_vars;
 mod folder;
 pub mod format;
 mod gate_templates;
-pub mod keys;
 mod load;
 pub mod members;
 pub mod offers;
@@ -16,14 +15,14 @@ pub mod placed_value;
 pub mod secret_entry;
 pub(crate) mod secret_sources;
 mod source_folders;
-pub mod tasks;
+pub(crate) mod task_entry;
+mod tasks;
 pub mod test_case;
 #[cfg(test)]
 mod tests;
 pub(crate) mod units;
 pub(crate) mod validate;
 pub mod variables;
-mod watch_keys;
 
 pub use folder::Folder;
 pub use load::{Components, ORIGIN_FILE, load};

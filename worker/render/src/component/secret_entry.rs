@@ -1,22 +1,27 @@
 //! The secrets that a component declares, and the names under which the repository has them.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::ops::Deref;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, MapAccess, Visitor};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize};
 use windlass_model::ids::NodeName;
 use windlass_model::yaml::At;
 
-/// An entry of `secrets`: a name, or a map with `name`, `make` and `each`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// A generated secret, or one that differs between nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename = "SecretMap")]
 pub struct SecretEntry {
+    /// Templates read the secret as `secrets.<name>`, and its public key as `keys.<name>`.
     pub name: At<String>,
+    /// What `windlass secret make` generates if the secret is missing.
     pub make: Option<KeyKind>,
+    /// Keeps separate secrets. Default: one for all nodes.
     pub each: Option<SecretHolder>,
+    /// Lets `windlass revoke` renew the generated secret. Without this key, it only lists the secret.
+    pub renew: Option<SecretRenewal>,
 }
 
 /// The kind of secret that `windlass secret make` generates.
@@ -35,11 +40,13 @@ pub enum KeyKind {
     Rsa,
     /// A private key and its public, self-signed certificate as PEM.
     X509,
+    /// 32 letters and digits.
+    Password,
 }
 
 impl KeyKind {
     pub const fn has_public_half(self) -> bool {
-        !matches!(self, Self::Random | Self::Tsig)
+        !matches!(self, Self::Random | Self::Tsig | Self::Password)
     }
 }
 
@@ -51,26 +58,8 @@ pub enum SecretHolder {
     Node,
 }
 
-/// A generated secret, or one that differs between nodes.
-#[derive(Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "SecretMap")]
-struct SecretMap<K> {
-    /// Templates read the secret as `secrets.<name>`, and its public key as `keys.<name>`.
-    name: At<String>,
-    /// What `windlass secret make` generates if the secret is missing.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    make: Option<K>,
-    /// Keeps separate secrets. Default: one for all nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    each: Option<SecretHolder>,
-    /// Lets `windlass revoke` renew the generated secret. Without this key, it only lists the secret.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    renew: Option<SecretRenewal>,
-}
-
 /// How `windlass revoke` renews the secrets of one entry, in a commit and a roll of their own.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SecretRenewal {
     /// Leaves the renewal to the owner; `note` says how to do it.
@@ -90,48 +79,6 @@ pub struct SecretRenewal {
     /// A file of the repository that is outdated by the new secret, and is deleted in the same commit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deletes: Option<String>,
-}
-
-/// The kind of secret that `windlass secret make` generates.
-#[derive(Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-#[schemars(rename = "KeyKind")]
-enum WrittenKind {
-    /// 32 random bytes in base64.
-    Random,
-    /// An hmac-sha256 key in base64.
-    Tsig,
-    /// A Curve25519 key pair in base64.
-    Wireguard,
-    /// An Ed25519 key pair in OpenSSH format.
-    Ssh,
-    /// A 3072-bit RSA key pair as PEM.
-    Rsa,
-    /// A private key and its public, self-signed certificate as PEM.
-    X509,
-    /// 32 letters and digits.
-    Password,
-}
-
-impl WrittenKind {
-    const fn kind(self) -> KeyKind {
-        match self {
-            Self::Random | Self::Password => KeyKind::Random,
-            Self::Tsig => KeyKind::Tsig,
-            Self::Wireguard => KeyKind::Wireguard,
-            Self::Ssh => KeyKind::Ssh,
-            Self::Rsa => KeyKind::Rsa,
-            Self::X509 => KeyKind::X509,
-        }
-    }
-}
-
-#[derive(Debug)]
-pub(super) struct WrittenSecret {
-    pub(super) entry: SecretEntry,
-    /// `make: password`, for which `KeyKind` has only `Random`.
-    pub(super) is_password: bool,
-    pub(super) renew: Option<SecretRenewal>,
 }
 
 impl SecretEntry {
@@ -169,7 +116,7 @@ impl Deref for SecretEntry {
 
 enum Written {
     Name(String),
-    Map(SecretMap<WrittenKind>),
+    Map(Box<SecretEntry>),
 }
 
 impl<'de> Deserialize<'de> for Written {
@@ -184,62 +131,33 @@ impl<'de> Deserialize<'de> for Written {
                 Ok(Written::Name(name.to_owned()))
             }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Written, A::Error> {
-                SecretMap::deserialize(MapAccessDeserializer::new(map)).map(Written::Map)
+                let entry = SecretEntry::deserialize(MapAccessDeserializer::new(map))?;
+                Ok(Written::Map(Box::new(entry)))
             }
         }
         deserializer.deserialize_any(Either)
     }
 }
 
-impl<'de> Deserialize<'de> for SecretEntry {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Ok(WrittenSecret::deserialize(deserializer)?.entry)
-    }
-}
-
-impl<'de> Deserialize<'de> for WrittenSecret {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let written = At::<Written>::deserialize(deserializer)?;
+/// Reads `secrets`, where an entry that has only a name may be that name.
+pub(super) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<SecretEntry>, D::Error> {
+    let entries = Vec::<At<Written>>::deserialize(from)?;
+    let entries = entries.into_iter().map(|written| {
         let place = written.with(());
-        let (name, make, each, renew) = match written.value {
-            Written::Name(name) => (place.with(name), None, None, None),
-            Written::Map(map) => (map.name, map.make, map.each, map.renew),
-        };
-        let is_password = matches!(make, Some(WrittenKind::Password));
-        let make = make.map(WrittenKind::kind);
-        let entry = SecretEntry { name, make, each };
-        Ok(Self {
-            entry,
-            is_password,
-            renew,
-        })
-    }
-}
-
-impl Serialize for SecretEntry {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { name, make, each } = self.clone();
-        match self.is_plain() {
-            true => name.serialize(serializer),
-            false => SecretMap {
-                name,
-                make,
-                each,
+        match written.value {
+            Written::Map(entry) => *entry,
+            Written::Name(name) => SecretEntry {
+                name: place.with(name),
+                make: None,
+                each: None,
                 renew: None,
-            }
-            .serialize(serializer),
+            },
         }
-    }
+    });
+    Ok(entries.collect())
 }
 
-impl JsonSchema for SecretEntry {
-    fn inline_schema() -> bool {
-        true
-    }
-    fn schema_name() -> Cow<'static, str> {
-        "SecretEntry".into()
-    }
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        json_schema!({ "anyOf": [{ "type": "string" }, generator.subschema_for::<SecretMap<WrittenKind>>()] })
-    }
+pub(super) fn schema(generator: &mut SchemaGenerator) -> Schema {
+    let map = generator.subschema_for::<SecretEntry>();
+    json_schema!({ "type": "array", "items": { "anyOf": [{ "type": "string" }, map] } })
 }

@@ -12,7 +12,7 @@ use windlass_model::yaml::At;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct UnitEntry {
+pub struct UnitEntry {
     pub(crate) name: At<String>,
     #[serde(default, deserialize_with = "clauses::read")]
     pub(crate) each: Option<At<String>>,

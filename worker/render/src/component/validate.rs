@@ -10,13 +10,11 @@ use regex::Regex;
 use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::model::clauses::Clause;
-use windlass_model::model::scalars::OneOrMany;
 use windlass_model::yaml::{At, nearest};
 
 use super::actions::{Action, CheckEntry};
 use super::folder::Folder;
 use super::format::{Carried, FileEntry};
-use super::keys::ActionKeys;
 use super::offers::{CAUTIONS, OfferEntry, Offers, PORTS, SHOWS, port_range};
 use super::placed_value::PlacedValue;
 use super::secret_entry::SecretEntry;
@@ -71,7 +69,7 @@ pub(super) fn folder(folder: &Folder) -> Findings {
         findings: Findings::default(),
     };
     let own = &folder.definition;
-    for unit in &folder.keys.units {
+    for unit in &own.units {
         view.unit(&unit.name);
         view.each(unit.each.as_ref());
     }
@@ -100,20 +98,19 @@ pub(super) fn folder(folder: &Folder) -> Findings {
     own.checks.iter().for_each(|check| view.check(check));
     let patterns = own.takeover.iter().filter_map(|it| it.when.as_ref());
     patterns.for_each(|when| view.globs(when, when.iter()));
-    for finding in folder.keys.findings() {
-        view.patterns(None, Some(finding));
-    }
     for (list, actions) in own.action_lists() {
-        for (index, action) in actions.iter().enumerate() {
+        for action in actions {
+            view.patterns(None, action.finding.as_ref());
             view.action(action);
-            view.repeated(action, folder.keys.of_action(list, index));
-            view.always(list, folder.keys.of_action(list, index));
+            view.repeated(action);
+            view.always(list, action);
             if list != "apply" {
                 view.outside_apply(action);
             }
         }
     }
-    let gates = own.gate_lists().into_iter().flat_map(|(_, gates)| gates);
+    let lists = folder.gate_templates.lists();
+    let gates = lists.into_iter().flat_map(|(_, gates)| gates);
     gates.for_each(|gate| view.gate(gate));
     if let Some(members) = own.members.as_ref().filter(|_| own.units.is_empty()) {
         let message = "a component with `members` needs `units`".to_owned();
@@ -135,8 +132,7 @@ pub(super) fn secrets_agree(folders: &[Arc<Folder>]) -> Findings {
             let known = first.entry(entry.as_str()).or_insert((folder, entry));
             let (other_folder, other) = *known;
             let makes = entry.make.zip(other.make);
-            let is_alike = folder.makes_password(entry) == other_folder.makes_password(other);
-            if entry.each != other.each || makes.is_some_and(|(one, two)| one != two || !is_alike) {
+            if entry.each != other.each || makes.is_some_and(|(one, two)| one != two) {
                 let message = format!("the secret `{}` is declared in two ways", entry.name);
                 let finding = Finding::error(codes::BAD_COMPONENT_VALUE, message)
                     .at(folder.place(entry))
@@ -186,9 +182,10 @@ impl View<'_> {
 
     fn renewal_tasks(&mut self) {
         let folder = self.folder;
-        let renewals = folder.keys.renewals();
-        for task in renewals.flat_map(|(_, renew)| renew.before.iter().chain(&renew.after)) {
-            if !folder.tasks.entries.contains_key(task.as_str()) {
+        let secrets = folder.definition.secrets.iter();
+        let renewals = secrets.filter_map(|secret| secret.renew.as_ref());
+        for task in renewals.flat_map(|renew| renew.before.iter().chain(&renew.after)) {
+            if !folder.definition.tasks.contains_key(task.as_str()) {
                 let message = format!("this component has no task `{task}`");
                 self.bad(task, message, "name one of its `tasks`");
             }
@@ -246,12 +243,10 @@ impl View<'_> {
         }
     }
 
-    fn always(&mut self, list: &str, keys: Option<&ActionKeys>) {
-        if let Some(keys) = keys.filter(|keys| keys.always.value)
-            && !["drain", "undrain"].contains(&list)
-        {
+    fn always(&mut self, list: &str, action: &Action) {
+        if action.always.value && !["drain", "undrain"].contains(&list) {
             let message = "`always` has a meaning only in `drain` and `undrain`".to_owned();
-            self.bad(&keys.always, message, "remove it");
+            self.bad(&action.always, message, "remove it");
         }
     }
 
@@ -260,7 +255,8 @@ impl View<'_> {
         if let Some(when) = &action.when {
             self.bad(when, message("when"), "remove it");
         }
-        for (key, switch) in [("alone", &action.alone), ("once", &action.once)] {
+        let once = action.once.with(action.is_once());
+        for (key, switch) in [("alone", &action.alone), ("once", &once)] {
             if switch.value {
                 self.bad(switch, message(key), "remove it");
             }
@@ -401,21 +397,22 @@ impl View<'_> {
                 "name the files below `when`, or remove `alone`",
             );
         }
-        if action.alone.value && action.once.value {
+        if action.alone.value && action.is_once() {
             let message = "an action is `alone` or `once`, not both".to_owned();
             self.bad(&action.once, message, "remove one of them");
         }
         if let Some(when) = &action.when {
-            self.globs(when, when.iter().filter(|glob| !is_template(glob)));
+            let globs = when.iter().map(|glob| &glob.value);
+            self.globs(when, globs.filter(|glob| !is_template(glob)));
         }
     }
 
-    fn repeated(&mut self, action: &Action, keys: Option<&ActionKeys>) {
-        let Some(each) = keys.and_then(|keys| keys.each.as_ref()) else {
+    fn repeated(&mut self, action: &Action) {
+        let Some(each) = &action.each else {
             return;
         };
         self.each(Some(each));
-        if action.once.value || action.alone.value {
+        if action.is_once() || action.alone.value {
             let message = "`each` does not go with `once` or `alone`".to_owned();
             self.bad(each, message, "write the loop into one `run`");
         }
@@ -429,7 +426,10 @@ impl View<'_> {
     }
 
     fn fallback(&mut self) {
-        let (fallback, carries) = (&self.folder.keys.fallback, &self.folder.definition.carries);
+        let (fallback, carries) = (
+            &self.folder.definition.fallback,
+            &self.folder.definition.carries,
+        );
         if fallback.value && carries.iter().all(|it| *it == Carried::Http) {
             let message = "`fallback` has a meaning only for a carrier of forwards".to_owned();
             self.bad(
@@ -440,7 +440,7 @@ impl View<'_> {
         }
     }
 
-    fn globs<'g>(&mut self, when: &At<OneOrMany<String>>, globs: impl Iterator<Item = &'g String>) {
+    fn globs<'g, T>(&mut self, when: &At<T>, globs: impl Iterator<Item = &'g String>) {
         for finding in globs.filter_map(|glob| bad_glob(glob)) {
             self.push(when, finding);
         }

@@ -1,7 +1,5 @@
 //! A TCP port that must not be reachable from the worker.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use windlass_model::finding::{Finding, Location};
 use windlass_model::gate::Probe;
 use windlass_model::model::names::Label;
@@ -11,13 +9,9 @@ use windlass_model::yaml::At;
 use super::kind::{GateKind, ResolvedProbe};
 use super::node::GateNode;
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClosedGate {
-    /// The port.
     pub tcp: At<Port>,
-    /// The network of the node's address to probe. Default: the edge network.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }
 

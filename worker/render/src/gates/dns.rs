@@ -14,29 +14,14 @@ use windlass_model::yaml::At;
 use super::kind::{GateKind, ResolvedProbe};
 use super::node::GateNode;
 
-/// Set either `zone` and `expect`, or `name`, `type` and `answer`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DnsGate {
-    /// A zone's name, or `every`. Nodes that do not serve the zone are not queried.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<At<String>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<ZoneExpect>,
-    /// The name to query.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<At<String>>,
-    /// The record type to query.
-    #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub kind: Option<At<String>>,
-    /// Records that the answer must include, in zone file syntax.
-    #[serde(default)]
     pub answer: Vec<String>,
-    /// The name server's port.
-    #[serde(default = "domain")]
     pub port: At<Port>,
-    /// The network of the node's address to probe. Default: the edge network.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }
 
@@ -193,8 +178,4 @@ impl DnsGate {
             needs,
         }))
     }
-}
-
-fn domain() -> At<Port> {
-    At::nowhere(Port::new(53))
 }

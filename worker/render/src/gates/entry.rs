@@ -1,10 +1,7 @@
-//! A gate as a component writes it.
+//! A gate whose values have their types.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use windlass_model::finding::{Finding, Location};
 use windlass_model::gate::GateScope;
-use windlass_model::model::clauses::{self, WrittenClauses};
 use windlass_model::model::scalars::Seconds;
 use windlass_model::yaml::At;
 
@@ -19,49 +16,20 @@ use super::tls::TlsGate;
 const ONE_KIND: &str =
     "a gate has exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`";
 
-/// A gate. Set exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+/// `WrittenGate` documents the keys.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GateEntry {
-    /// Sends an HTTP request to this node, regardless of DNS.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpGate>,
-    /// Verifies the certificate that this node serves.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsGate>,
-    /// Requires an open TCP port.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp: Option<TcpGate>,
-    /// Requires a TCP port to be unreachable.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub closed: Option<ClosedGate>,
-    /// Queries this node's name server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<DnsGate>,
-    /// A shell command (template) that must succeed on the node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<At<String>>,
-    /// How long the gate must pass without interruption.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<At<Seconds>>,
-    /// How soon the gate must start to pass. Default: the policy's `healthy_deadline`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<At<Seconds>>,
-    /// When the gate is probed.
-    #[serde(default)]
     pub scope: GateScope,
-    /// A condition. The entry is left out where it is false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<At<String>>,
-    /// Creates one gate per item. Over `members` or `nodes`, a gate counts once the other node has
-    /// had its turn or needs none, and not while that node is skipped.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "clauses::read")]
-    #[schemars(with = "Option<WrittenClauses>")]
     pub each: Option<At<String>>,
-    /// The name in reports (template). Different gates with the same label are numbered. Default: a
-    /// description of the probe.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<At<String>>,
 }
 

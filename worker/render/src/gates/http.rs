@@ -13,31 +13,14 @@ use super::node::GateNode;
 use super::site_probes::SiteProbes;
 use super::url;
 
-/// Set either `site` or `url`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpGate {
-    /// A site's name, or `every`. Each host is requested at its health path, over HTTPS if the site
-    /// has `tls`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<At<String>>,
-    /// The URL to request. Its host is used for SNI and the `Host` header.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<At<String>>,
-    /// The accepted status codes. Default: the site's, or 200.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<Vec<u16>>,
-    /// Text that the first 256 KiB of the body must contain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
-    /// Requires a certificate that the worker trusts.
-    #[serde(default = "yes")]
     pub verify: bool,
-    /// Has no effect. To probe from a node, write `from` beside `http`.
-    #[serde(default)]
     pub from: From,
-    /// The network of the node's address to probe. Default: the edge network.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }
 
@@ -124,8 +107,4 @@ impl HttpGate {
         };
         Ok(ResolvedProbe::new(url, Probe::Http(probe)))
     }
-}
-
-fn yes() -> bool {
-    true
 }

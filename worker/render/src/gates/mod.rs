@@ -13,9 +13,11 @@ mod tcp;
 mod templated;
 mod tls;
 pub mod url;
+mod watch;
 mod written;
 
 pub use entry::GateEntry;
 pub(crate) use kind::ResolvedProbe;
 pub(crate) use node::{GateNode, Rendering};
+pub(crate) use watch::WatchEntry;
 pub(crate) use written::{FilledGate, WrittenGate};

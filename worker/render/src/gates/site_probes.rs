@@ -42,7 +42,7 @@ impl SiteProbes<'_> {
     fn of_host(&self, site: &Defined<Site>, host: &HostPattern) -> ResolvedProbe {
         let (path, is_health) = self.path(site, host);
         let mut probe = self.request(site, host, &path);
-        if site.further().is_closed() {
+        if site.is_closed() {
             probe.status = vec![503];
             return ResolvedProbe::new(probe.url.clone(), Probe::Http(probe));
         }

@@ -1,7 +1,5 @@
 //! The certificate that a node serves.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use windlass_model::finding::{Finding, Location};
 use windlass_model::gate::Probe;
 use windlass_model::model::names::Label;
@@ -11,20 +9,11 @@ use windlass_model::yaml::At;
 use super::kind::{GateKind, ResolvedProbe};
 use super::node::GateNode;
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TlsGate {
-    /// A certificate's name, or `every`. It must be served for each host of the sites that use it.
     pub certificate: At<String>,
-    /// The TLS port.
-    #[serde(default = "https")]
     pub port: At<Port>,
-    /// The certificate must stay valid for this many days. Default: 7, or a quarter of a shorter
-    /// lifetime; 0 if the worker orders it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub days_left: Option<u32>,
-    /// The network of the node's address to probe. Default: the edge network.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<At<Label>>,
 }
 
@@ -68,8 +57,4 @@ impl GateKind for TlsGate {
         });
         Ok(probes.collect())
     }
-}
-
-fn https() -> At<Port> {
-    At::nowhere(Port::new(443))
 }

@@ -1,5 +1,5 @@
-//! A gate as component.yaml has it, where every value may be a template. The public structs have
-//! fixed fields and types, so they hold what these become on a node.
+//! A gate as component.yaml has it, where every value may be a template. `GateEntry` is what it
+//! becomes on a node, where the templates have results of the right types.
 
 use schemars::JsonSchema;
 use serde::de::Error as _;
@@ -21,35 +21,35 @@ use super::tcp::TcpGate;
 use super::templated::{GateFiller, Render, Templated};
 use super::tls::TlsGate;
 
-type Setting<T> = At<Templated<T>>;
+pub(super) type Setting<T> = At<Templated<T>>;
 
 /// A gate. Set exactly one of `http`, `tls`, `tcp`, `closed`, `dns` and `command`.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "GateEntry")]
 pub(crate) struct WrittenGate {
     /// Sends an HTTP request to this node, regardless of DNS.
-    http: Option<WrittenHttp>,
+    pub(super) http: Option<WrittenHttp>,
     /// Verifies the certificate that this node serves.
-    tls: Option<WrittenTls>,
+    pub(super) tls: Option<WrittenTls>,
     /// Requires an open TCP port.
-    tcp: Option<WrittenTcp>,
+    pub(super) tcp: Option<WrittenTcp>,
     /// Requires a TCP port to be unreachable.
-    closed: Option<WrittenClosed>,
+    pub(super) closed: Option<WrittenClosed>,
     /// Queries this node's name server.
-    dns: Option<WrittenDns>,
+    pub(super) dns: Option<WrittenDns>,
     /// A shell command (template) that must succeed on the node.
-    command: Option<At<String>>,
+    pub(super) command: Option<At<String>>,
     /// The node that makes the connection. It cannot be used with `command`. Default: `worker`.
-    from: Option<At<String>>,
+    pub(super) from: Option<At<String>>,
     /// How long the gate must pass without interruption.
-    hold: Option<Setting<Seconds>>,
+    pub(super) hold: Option<Setting<Seconds>>,
     /// How soon the gate must start to pass. Default: the policy's `healthy_deadline`.
-    deadline: Option<Setting<Seconds>>,
+    pub(super) deadline: Option<Setting<Seconds>>,
     /// When the gate is probed.
     #[serde(default = "own_node")]
-    scope: Setting<GateScope>,
+    pub(super) scope: Setting<GateScope>,
     /// A condition. The entry is left out where it is false.
-    when: Option<At<String>>,
+    pub(super) when: Option<At<String>>,
     /// Creates one gate per item. Over `members` or `nodes`, a gate counts once the other node has
     /// had its turn or needs none, and not while that node is skipped.
     #[serde(
@@ -58,16 +58,16 @@ pub(crate) struct WrittenGate {
         skip_serializing_if = "Option::is_none"
     )]
     #[schemars(with = "Option<WrittenClauses>")]
-    each: Option<At<String>>,
+    pub(super) each: Option<At<String>>,
     /// The name in reports (template). Different gates with the same label are numbered. Default: a
     /// description of the probe.
-    label: Option<At<String>>,
+    pub(super) label: Option<At<String>>,
 }
 
 /// Set either `site` or `url`.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "HttpGate")]
-struct WrittenHttp {
+pub(super) struct WrittenHttp {
     /// A site's name, or `every`. Each host is requested at its health path, over HTTPS if the site
     /// has `tls`.
     site: Option<At<String>>,
@@ -88,9 +88,9 @@ struct WrittenHttp {
     on: Option<Setting<Label>>,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "TlsGate")]
-struct WrittenTls {
+pub(super) struct WrittenTls {
     /// A certificate's name, or `every`. It must be served for each host of the sites that use it.
     certificate: At<String>,
     /// The TLS port.
@@ -103,18 +103,18 @@ struct WrittenTls {
     on: Option<Setting<Label>>,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "TcpGate")]
-struct WrittenTcp {
+pub(super) struct WrittenTcp {
     /// The port.
     port: Setting<Port>,
     /// The network of the node's address to probe. Default: the edge network.
     on: Option<Setting<Label>>,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "ClosedGate")]
-struct WrittenClosed {
+pub(super) struct WrittenClosed {
     /// The port.
     tcp: Setting<Port>,
     /// The network of the node's address to probe. Default: the edge network.
@@ -122,9 +122,9 @@ struct WrittenClosed {
 }
 
 /// Set either `zone` and `expect`, or `name`, `type` and `answer`.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename = "DnsGate")]
-struct WrittenDns {
+pub(super) struct WrittenDns {
     /// A zone's name, or `every`. Nodes that do not serve the zone are not queried.
     zone: Option<At<String>>,
     expect: Option<Setting<ZoneExpect>>,
@@ -246,7 +246,7 @@ impl WrittenDns {
     }
 }
 
-fn own_node() -> Setting<GateScope> {
+pub(super) fn own_node() -> Setting<GateScope> {
     At::nowhere(Templated::Value(GateScope::Node))
 }
 

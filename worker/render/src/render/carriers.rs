@@ -60,9 +60,10 @@ pub(super) fn uncarried(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Vec<Findi
 pub(super) fn unclosed(inputs: &Inputs<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for site in inputs.model.sites.values() {
-        let Some(closed) = site.further().closed() else {
+        let closed = &site.closed;
+        if !closed.value {
             continue;
-        };
+        }
         for folder in inputs.components.iter() {
             let name = folder.name().as_str();
             // The oldest copies do not declare what they carry.
@@ -80,7 +81,7 @@ pub(super) fn unclosed(inputs: &Inputs<'_>) -> Vec<Finding> {
                 );
                 let finding = Finding::error(codes::UNREAD, message);
                 findings.push(finding.at(site.place(closed)).hint(hint));
-            } else if let Some(bypass) = site.further().bypass()
+            } else if let Some(bypass) = &site.bypass
                 && !folder.mentions(".bypass")
             {
                 let message = format!(
@@ -96,9 +97,9 @@ pub(super) fn unclosed(inputs: &Inputs<'_>) -> Vec<Finding> {
 
 impl<'a> Carriers<'a> {
     fn of_forward(&self, forward: &Defined<Forward>) -> Vec<Finding> {
-        let listening = self.inputs.model.nodes_of(&forward.on);
+        let listening = self.inputs.model.nodes_of(&forward.placement());
         // `forward_carriers` judges the component that `by` names.
-        let by = forward.further().by();
+        let by = forward.by.as_ref();
         let is_served = |protocol| {
             let named = by.and_then(|by| self.inputs.components.get(by.as_str()));
             named.is_some_and(|folder| {

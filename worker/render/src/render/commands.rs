@@ -19,7 +19,6 @@ use super::inputs::Inputs;
 use super::{fetched, scripts};
 use crate::component::Folder;
 use crate::component::actions::{Action, CheckEntry, QuestionEntry};
-use crate::component::keys::ActionKeys;
 use crate::component::members::MembersEntry;
 use crate::component::validate::{bad_glob, bad_unit};
 
@@ -118,11 +117,10 @@ impl<'a> Commands<'a> {
         let run = |key| Some(scripts::brought(self.folder, texts.get(key)?.clone()));
         let command = |key| Some(self.command(String::from(key), run(key)?, entry.deadline.get()));
         let after = self.folder.definition.after.iter();
-        let keys = self.folder.keys.of_members();
         let directives = Directives {
-            reapply: keys.is_some_and(|keys| keys.reapply),
-            parallel: keys.is_some_and(|keys| keys.parallel),
-            parallel_bootstrap: keys.is_some_and(|keys| keys.parallel_bootstrap),
+            reapply: entry.reapply,
+            parallel: entry.parallel,
+            parallel_bootstrap: entry.parallel_bootstrap,
             ..Directives::default()
         };
         let body = &run("state").unwrap_or_default();
@@ -228,7 +226,7 @@ impl<'a> Commands<'a> {
 
     fn units(&self) -> Result<Vec<At<String>>, Finding> {
         let mut units = Vec::new();
-        for (index, unit) in self.folder.keys.units.iter().enumerate() {
+        for (index, unit) in self.folder.definition.units.iter().enumerate() {
             let entry = format!("units[{index}]");
             let named = self.for_each(&entry, unit.each.as_ref(), |of| {
                 let holds = of.engine.holds(&format!("{entry}.when"), of.context)?;
@@ -273,10 +271,9 @@ impl<'a> Commands<'a> {
         action: &Action,
         interrupted: &mut Vec<At<String>>,
     ) -> Result<Vec<Apply>, Finding> {
-        let (entry, none) = (format!("{list}[{index}]"), ActionKeys::default());
-        let keys = self.folder.keys.of_action(list, index).unwrap_or(&none);
-        self.for_each(&entry, keys.each.as_ref(), |of| {
-            let globs = keys.globs().iter().enumerate().map(|(number, glob)| {
+        let entry = format!("{list}[{index}]");
+        self.for_each(&entry, action.each.as_ref(), |of| {
+            let globs = action.globs().iter().enumerate().map(|(number, glob)| {
                 Ok(of
                     .checked(&format!("{entry}.when[{number}]"), glob, bad_glob)?
                     .value)
@@ -284,8 +281,8 @@ impl<'a> Commands<'a> {
             Ok(Apply {
                 when: globs.collect::<Result<_, Finding>>()?,
                 alone: action.alone.value,
-                once: action.once.value,
-                command: of.action(&entry, action, keys, interrupted)?,
+                once: action.is_once(),
+                command: of.action(&entry, action, interrupted)?,
             })
         })
     }
@@ -294,7 +291,6 @@ impl<'a> Commands<'a> {
         &self,
         entry: &str,
         action: &Action,
-        keys: &ActionKeys,
         interrupted: &mut Vec<At<String>>,
     ) -> Result<Command, Finding> {
         let verbs: [(_, _, UnitScript); 4] = [
@@ -315,9 +311,9 @@ impl<'a> Commands<'a> {
             let run = self.render(&format!("{entry}.run"))?;
             (first_line(&run), scripts::brought(self.folder, run))
         };
-        let label = match keys.label {
+        let label = match action.label_template() {
             Some(_) => first_line(&self.render(&format!("{entry}.label"))?),
-            None => action.label.clone().unwrap_or(words),
+            None => action.label.as_deref().cloned().unwrap_or(words),
         };
         if action.verify.is_some() {
             let verify = self.render(&format!("{entry}.verify"))?;
@@ -330,9 +326,9 @@ impl<'a> Commands<'a> {
             );
         }
         let directives = Directives {
-            first: keys.is_first(),
-            always: keys.always.value,
-            finding: keys.finding.as_ref().map(|at| at.value.clone()),
+            first: action.is_first(),
+            always: action.always.value,
+            finding: action.finding.as_ref().map(|at| at.value.clone()),
             ..Directives::default()
         };
         let script = ScriptView {

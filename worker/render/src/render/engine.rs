@@ -115,7 +115,7 @@ impl Engine {
         let mut findings = Findings::default();
         let mut sources = BTreeMap::new();
         engine.gather_files(folder, &mut sources, &mut findings);
-        for (name, at, condition) in inline_templates::texts(&folder.definition) {
+        for (name, at, condition) in inline_templates::texts(folder) {
             let frame = condition.then_some(CONDITION);
             engine.gather_text(folder, name, at, frame, &mut sources);
         }

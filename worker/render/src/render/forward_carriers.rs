@@ -27,14 +27,14 @@ pub(super) fn chosen<'a>(
     protocol: Protocol,
     node: &NodeName,
 ) -> Vec<&'a ComponentName> {
-    if let Some(by) = forward.further().by() {
+    if let Some(by) = &forward.by {
         return vec![&by.value];
     }
     let (fallbacks, ordinary): (Vec<&Folder>, Vec<&Folder>) = inputs
         .components
         .iter()
         .filter(|folder| carries(folder, protocol) && is_on(inputs, folder, node))
-        .partition(|folder| folder.keys.fallback.value);
+        .partition(|folder| folder.definition.fallback.value);
     let carriers = if ordinary.is_empty() {
         fallbacks
     } else {
@@ -51,7 +51,7 @@ fn is_on(inputs: &Inputs<'_>, folder: &Folder, name: &NodeName) -> bool {
 pub(super) fn unclear(inputs: &Inputs<'_>) -> Vec<Finding> {
     let forwards = inputs.model.forwards.values();
     forwards
-        .filter_map(|forward| match forward.further().by() {
+        .filter_map(|forward| match &forward.by {
             Some(by) => Some(unfit(inputs, forward, by)?.at(forward.place(by))),
             None => ambiguous(inputs, forward),
         })
@@ -89,7 +89,7 @@ fn unfit(inputs: &Inputs<'_>, forward: &Forward, by: &At<ComponentName>) -> Opti
         let protocol = protocol.to_uppercase();
         return refuse(format!("`{by}` does not forward {protocol}"), hint);
     }
-    let listening = inputs.model.nodes_of(&forward.on).into_iter();
+    let listening = inputs.model.nodes_of(&forward.placement()).into_iter();
     let lacking: Vec<&str> = listening
         .filter(|node| !is_on(inputs, folder, node))
         .map(NodeName::as_str)
@@ -112,9 +112,9 @@ fn unfit(inputs: &Inputs<'_>, forward: &Forward, by: &At<ComponentName>) -> Opti
 fn ambiguous(inputs: &Inputs<'_>, forward: &Defined<Forward>) -> Option<Finding> {
     let is_fallback = |name: &ComponentName| {
         let folder = inputs.components.get(name.as_str());
-        folder.is_some_and(|folder| folder.keys.fallback.value)
+        folder.is_some_and(|folder| folder.definition.fallback.value)
     };
-    for node in inputs.model.nodes_of(&forward.on) {
+    for node in inputs.model.nodes_of(&forward.placement()) {
         for ports in forward.listen.iter() {
             if let [first, second, ..] = chosen(inputs, forward, ports.protocol, node)[..]
                 && is_fallback(first)

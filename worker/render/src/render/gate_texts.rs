@@ -13,7 +13,7 @@ pub(super) fn expectations(
     is_value: impl Fn(&str, &str) -> bool,
 ) -> (Vec<(String, At<String>)>, Vec<Finding>) {
     let (mut templates, mut findings) = (Vec::new(), Vec::new());
-    for (name, key, text) in super::inline_templates::expectations(&folder.definition) {
+    for (name, key, text) in super::inline_templates::expectations(folder) {
         let Some(begin) = ["{{", "{%"].iter().filter_map(|open| text.find(open)).min() else {
             continue;
         };

@@ -52,12 +52,12 @@ impl<'a> Gates<'a> {
 
     /// The gates, each with its place in the component's file.
     pub(super) fn of_node(&self, node: &NodeName) -> Result<Vec<(Gate, Location)>, Findings> {
-        let [before, gates, _] = self.folder.definition.gate_lists();
+        let [before, gates, _] = self.folder.gate_templates.lists();
         self.of_lists(node, &[before, gates])
     }
 
     pub(super) fn watched(&self, node: &NodeName) -> Result<Vec<Gate>, Findings> {
-        let [.., watch] = self.folder.definition.gate_lists();
+        let [.., watch] = self.folder.gate_templates.lists();
         let gates = self.of_lists(node, &[watch])?;
         Ok(gates.into_iter().map(|(gate, _)| gate).collect())
     }
@@ -190,7 +190,8 @@ impl<'a> Gates<'a> {
         rendering: &GateRendering<'_>,
         entry: &GateEntry,
     ) -> Result<WatchView, Finding> {
-        let Some(keys) = self.folder.tasks.watch.get(rendering.prefix) else {
+        let mut watched = self.folder.definition.watch_entries();
+        let Some((_, keys)) = watched.find(|(name, _)| name == rendering.prefix) else {
             return Ok(WatchView::default());
         };
         let mut texts = BTreeMap::new();

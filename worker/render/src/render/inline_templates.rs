@@ -7,7 +7,7 @@ use windlass_model::model::clauses::{Clause, clauses};
 use windlass_model::yaml::At;
 
 use crate::component::Folder;
-use crate::component::format::{Component, FileEntry};
+use crate::component::format::FileEntry;
 use crate::component::offers::{Offers, PORTS};
 use crate::gates::GateEntry;
 
@@ -20,7 +20,7 @@ pub(super) fn step_texts(folder: &Folder) -> Vec<Entry<'_>> {
         .into_iter()
         .flat_map(|step| step.texts)
         .collect();
-    for (name, entry) in &folder.tasks.entries {
+    for (name, entry) in &folder.definition.tasks {
         let input = entry.input.as_ref();
         let keys = [
             ("input.run", input.map(|input| &input.run)),
@@ -37,7 +37,7 @@ pub(super) fn step_texts(folder: &Folder) -> Vec<Entry<'_>> {
             texts.extend(text.map(|text| (task_template(name, key), text, is_condition)));
         }
     }
-    for (entry, keys) in &folder.tasks.watch {
+    for (entry, keys) in folder.definition.watch_entries() {
         texts.extend(
             keys.templates()
                 .map(|(key, text)| (format!("{entry}.{key}"), text, false)),
@@ -53,7 +53,8 @@ pub(super) fn task_template(task: &str, key: &str) -> String {
     format!("tasks[{task}].{key}")
 }
 
-pub(super) fn texts(component: &Component) -> Vec<Entry<'_>> {
+pub(super) fn texts(folder: &Folder) -> Vec<Entry<'_>> {
+    let component = &folder.definition;
     let mut all = Vec::new();
     for (index, file) in component.files.iter().enumerate() {
         let name = |key| format!("files[{index}].{key}");
@@ -74,7 +75,7 @@ pub(super) fn texts(component: &Component) -> Vec<Entry<'_>> {
     }
     let members = component.members.iter().flat_map(|own| own.texts());
     all.extend(members.map(|(key, at)| (format!("members.{key}"), at, false)));
-    for (list, entries) in component.gate_lists() {
+    for (list, entries) in folder.gate_templates.lists() {
         all.extend(gates(list, entries));
     }
     let offered = offers(&component.offers).into_iter();
@@ -92,7 +93,7 @@ struct StepTexts<'a> {
 
 fn steps(folder: &Folder) -> Vec<StepTexts<'_>> {
     let mut steps = Vec::new();
-    for (index, unit) in folder.keys.units.iter().enumerate() {
+    for (index, unit) in folder.definition.units.iter().enumerate() {
         let name = format!("units[{index}]");
         let mut texts = vec![(format!("{name}.name"), &unit.name, false)];
         texts.extend(
@@ -105,26 +106,23 @@ fn steps(folder: &Folder) -> Vec<StepTexts<'_>> {
     }
     for (list, actions) in folder.definition.action_lists() {
         for (index, action) in actions.iter().enumerate() {
-            let Some(keys) = folder.keys.of_action(list, index) else {
-                continue;
-            };
             let name = format!("{list}[{index}]");
             let written = [
-                ("reload", &action.reload),
-                ("restart", &action.restart),
-                ("start", &action.start),
-                ("stop", &action.stop),
-                ("run", &action.run),
-                ("verify", &action.verify),
-                ("label", &keys.label),
+                ("reload", action.reload.as_ref()),
+                ("restart", action.restart.as_ref()),
+                ("start", action.start.as_ref()),
+                ("stop", action.stop.as_ref()),
+                ("run", action.run.as_ref()),
+                ("verify", action.verify.as_ref()),
+                ("label", action.label_template()),
             ];
-            let globs = keys.globs().iter().enumerate();
+            let globs = action.globs().iter().enumerate();
             let texts = written
                 .into_iter()
-                .filter_map(|(key, at)| Some((format!("{name}.{key}"), at.as_ref()?, false)))
+                .filter_map(|(key, at)| Some((format!("{name}.{key}"), at?, false)))
                 .chain(globs.map(|(number, at)| (format!("{name}.when[{number}]"), at, false)))
                 .collect();
-            let each = keys.each.as_ref();
+            let each = action.each.as_ref();
             steps.push(StepTexts { name, each, texts });
         }
     }
@@ -143,9 +141,9 @@ fn gates<'a>(list: &str, gates: &'a [GateEntry]) -> Vec<Entry<'a>> {
 }
 
 /// What gates look for in answers: the template's name, the key, the text.
-pub(super) fn expectations(component: &Component) -> Vec<(String, String, At<String>)> {
+pub(super) fn expectations(folder: &Folder) -> Vec<(String, String, At<String>)> {
     let mut texts = Vec::new();
-    for (list, entries) in component.gate_lists() {
+    for (list, entries) in folder.gate_templates.lists() {
         for (index, gate) in entries.iter().enumerate() {
             let named = |(key, text)| (format!("{list}[{index}].{key}"), key, text);
             texts.extend(gate.expectations().map(named));
@@ -244,7 +242,7 @@ pub(super) fn items(folder: &Folder) -> BTreeMap<String, BTreeSet<String>> {
             add(name, file.each.as_ref(), usize::MAX);
         }
     }
-    for (list, entries) in component.gate_lists() {
+    for (list, entries) in folder.gate_templates.lists() {
         for (index, gate) in entries.iter().enumerate() {
             let keys = gate.templates().map(|(key, _)| key).chain([
                 "when",
@@ -299,7 +297,7 @@ fn loops(folder: &Folder) -> Vec<(String, &At<String>)> {
     for (index, file) in component.files.iter().enumerate() {
         entries.push((format!("files[{index}]"), file.each.as_ref()));
     }
-    for (list, gates) in component.gate_lists() {
+    for (list, gates) in folder.gate_templates.lists() {
         for (index, gate) in gates.iter().enumerate() {
             entries.push((format!("{list}[{index}]"), gate.each.as_ref()));
         }

@@ -93,7 +93,7 @@ fn has_form(kind: KeyKind, half: &str) -> bool {
         KeyKind::Ssh => half.contains(" AAAA") && !half.contains('\n'),
         KeyKind::Rsa => is_pem("PUBLIC KEY"),
         KeyKind::X509 => is_pem("CERTIFICATE"),
-        KeyKind::Random | KeyKind::Tsig => false,
+        KeyKind::Random | KeyKind::Tsig | KeyKind::Password => false,
     }
 }
 

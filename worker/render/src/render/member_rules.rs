@@ -92,11 +92,7 @@ fn membership(model: &Model, folder: &Folder, node: &Defined<Node>) -> Location 
     let on = folder.selector(model);
     let mut given = node.roles.iter();
     let role = given.find(|given| on.roles().contains(given));
-    match (
-        role,
-        model.cluster.further().placement(folder.name().as_str()),
-        on,
-    ) {
+    match (role, model.cluster.placement(folder.name().as_str()), on) {
         (Some(role), ..) => node.place(role),
         (None, Some(overridden), _) => model.cluster.place(overridden),
         (None, None, Selector::Nodes(nodes)) if !nodes.is_empty() => folder.place(&nodes[0]),
@@ -112,6 +108,7 @@ fn interruptions(clustered: &Folder, other: &Folder) -> Vec<Finding> {
             .definition
             .units
             .iter()
+            .map(|unit| &unit.name)
             .filter(|unit| !is_template(unit));
         let (unit, at) = units.find_map(|unit| Some((unit, interrupts(action, unit)?)))?;
         Some(interruption(clustered, unit, other, at))

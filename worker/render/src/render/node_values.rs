@@ -42,7 +42,7 @@ pub(super) fn cluster(inputs: &Inputs<'_>) -> Arc<Named> {
         ("proxies", texts(inputs.components.proxies(model))),
         ("cloudflare_networks", texts(CLOUDFLARE_NETWORKS)),
     ]);
-    if let Some(network) = &cluster.internal {
+    if let Some(network) = cluster.internals().first() {
         value.insert("internal".into(), text(network));
     }
     Named::new(Value::from(value), vec![Arc::clone(&cluster.file)])
@@ -110,7 +110,7 @@ fn as_defined(name: &NodeName, node: &Defined<Node>) -> Map {
     if let Some(address) = address {
         ssh.insert("address".into(), text(address));
     }
-    if let Some(jump) = &node.ssh.jump {
+    if let Some(jump) = node.ssh.jump.first() {
         ssh.insert("jump".into(), text(jump));
     }
     // Templates send traffic to the nodes of a role, so a retired node shows none.

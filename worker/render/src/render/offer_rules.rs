@@ -104,7 +104,7 @@ pub(super) fn published_without_authentication(
     let forwards = open.filter_map(|forward| {
         let nodes = match (&forward.to.node, &forward.to.address) {
             (Some(node), _) => vec![&node.value],
-            (None, host) => nodes_at(model, host.as_ref()?, &model.nodes_of(&forward.on)),
+            (None, host) => nodes_at(model, host.as_ref()?, &model.nodes_of(&forward.placement())),
         };
         let finding = forward.listen.iter().find_map(|listen| {
             let target = forward.to.port.map(|port| port.get()..=port.get());

@@ -11,12 +11,7 @@ use crate::component::format::Carried;
 /// Components that know only the first internal network, on nodes that are in another.
 pub(super) fn unread_internals(inputs: &Inputs<'_>) -> Vec<Finding> {
     let model = inputs.model;
-    let later = model
-        .cluster
-        .further()
-        .internals()
-        .get(1..)
-        .unwrap_or_default();
+    let later = model.cluster.internals().get(1..).unwrap_or_default();
     let finding = |folder: &Folder| {
         let network = later.iter().find(|network| {
             let mut members = folder.members(model);
@@ -48,7 +43,7 @@ pub(super) fn bare_edges(inputs: &Inputs<'_>) -> Vec<Finding> {
         all.filter(|folder| folder.definition.carries.contains(&Carried::Http))
     };
     let finding = |folder: &Folder| {
-        let on = model.cluster.further().placement(folder.name().as_str())?;
+        let on = model.cluster.placement(folder.name().as_str())?;
         let (node, _) = model.in_order().find(|(name, node)| {
             node.has_role(model.cluster.edge.role.as_str())
                 && folder.definition.on.covers(name, node)

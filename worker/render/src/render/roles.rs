@@ -54,7 +54,7 @@ fn selected_roles(inputs: &Inputs<'_>) -> BTreeSet<String> {
             model
                 .forwards
                 .values()
-                .map(|forward| Some(forward.on.clone())),
+                .map(|forward| Some(forward.placement())),
         );
     let mut roles: Vec<Label> = vec![model.cluster.edge.role.value.clone()];
     for placement in placements {

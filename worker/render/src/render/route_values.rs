@@ -75,7 +75,7 @@ struct Carriage<'a> {
 impl<'a> Carriage<'a> {
     fn new(inputs: &Inputs<'a>, forward: &'a Defined<Forward>, ports: PortRange) -> Self {
         let protocol = ports.protocol;
-        let listening = inputs.model.nodes_of(&forward.on).into_iter();
+        let listening = inputs.model.nodes_of(&forward.placement()).into_iter();
         let carriers = listening.map(|node| {
             if forward.is_direct(ports, node) {
                 (node, Vec::new())
@@ -187,7 +187,7 @@ impl<'a> RouteValues<'a> {
                     ("target_port", Value::from(target)),
                 ]),
                 files: Arc::from([Arc::clone(&forward.file)]),
-                on: model.nodes_of(&forward.on),
+                on: model.nodes_of(&forward.placement()),
                 servers: Servers::Target(forward),
                 carriage: Some(Carriage::new(inputs, forward, PortRange::tcp(listen))),
             })
@@ -320,7 +320,7 @@ impl<'a> RouteValues<'a> {
     }
 
     fn target_address(&self, forward: &Defined<Forward>, node: &NodeName) -> Option<IpAddr> {
-        if forward.further().instances.contains(node) {
+        if forward.instances.contains(node) {
             // Not the loopback address, to which the kernel forwards nothing, nor one before NAT.
             let (machine, published) = (
                 self.model.nodes.get(node)?,
@@ -421,8 +421,8 @@ pub(super) fn beyond_forwards(forward: &Defined<Forward>) -> Option<At<&'static 
         to.proxy_protocol.map(|at| at.with("proxy_protocol")),
         unusual.map(|(_, at)| at.with("listen")),
         name.map(|at| at.with("address")),
-        forward.further().by().map(|at| at.with("by")),
-        forward.further().stack.as_ref().map(|_| to.with("stack")),
+        forward.by.as_ref().map(|at| at.with("by")),
+        forward.stack().map(|_| to.with("stack")),
     ];
     keys.into_iter().flatten().next()
 }
@@ -504,13 +504,12 @@ fn add_tls<'a>(
     secure.first().map(|(_, certificate)| *certificate)
 }
 
-fn further_values(site: &Defined<Site>) -> impl Iterator<Item = (&'static str, Value)> {
-    let further = site.further();
-    let bypass = further.bypass().map(|digest| digest.value.to_string());
+fn optional_values(site: &Defined<Site>) -> impl Iterator<Item = (&'static str, Value)> {
+    let bypass = site.active_bypass().map(|digest| digest.value.to_string());
     let values = [
-        ("closed", further.is_closed().then(|| Value::from(true))),
+        ("closed", site.is_closed().then(|| Value::from(true))),
         ("bypass", bypass.map(Value::from)),
-        ("stack", further.stack.clone().map(Value::from)),
+        ("stack", site.stack().map(str::to_owned).map(Value::from)),
     ];
     values
         .into_iter()
@@ -550,7 +549,7 @@ fn site_route<'a>(
     if site.addresses().iter().any(|own| own.ip().is_none()) {
         set("by_name", Value::from(true));
     }
-    for (key, own) in further_values(site) {
+    for (key, own) in optional_values(site) {
         set(key, own);
     }
     if site.strip_path.value {
@@ -663,7 +662,7 @@ fn forward_route<'a>(
     {
         value.insert("by_name".into(), Value::from(true));
     }
-    if forward.further().is_closed() {
+    if forward.is_stopped {
         value.insert("closed".into(), Value::from(true));
     }
     let proxy = forward.to.proxy_protocol;
@@ -673,9 +672,9 @@ fn forward_route<'a>(
     if !forward.vars.is_empty() {
         value.insert("vars".into(), own_vars(&forward.vars));
     }
-    let by = forward.further().by();
+    let by = forward.by.as_ref();
     value.extend(by.map(|name| ("by".into(), text(name))));
-    let on = model.nodes_of(&forward.on);
+    let on = model.nodes_of(&forward.placement());
     value.insert("on_nodes".into(), texts(&on));
     let carriage = Carriage::new(inputs, forward, ports);
     let carriers = carriage.carriers.iter();

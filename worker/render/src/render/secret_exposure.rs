@@ -25,7 +25,7 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
             );
         }
     }
-    let texts = inline_templates::texts(&folder.definition);
+    let texts = inline_templates::texts(folder);
     for (name, at, _) in texts
         .into_iter()
         .chain(inline_templates::step_texts(folder))
@@ -49,7 +49,7 @@ pub(super) fn exposed(folder: &Folder, engine: &Engine) -> Findings {
             findings.push(finding.in_component(folder.name()).hint(hint));
         }
     }
-    for (name, key, at) in inline_templates::expectations(&folder.definition) {
+    for (name, key, at) in inline_templates::expectations(folder) {
         if uses_secrets(&name) {
             let message = format!("`{key}` cannot use secrets: plans and reports show it");
             let finding = Finding::error(codes::SECRET_SHOWN, message).at(folder.place(&at));

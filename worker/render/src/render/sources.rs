@@ -65,7 +65,7 @@ fn of_definition(inputs: &Inputs<'_>, hosts: &SitesByHost<'_>, gate: &Gate) -> V
     let mut found = Vec::new();
     if let (Probe::Http(http), Some(port)) = (&gate.probe, &site.port)
         && http.leeway.location.is_none()
-        && !site.further().is_closed()
+        && !site.is_closed()
     {
         found.push(source(SourceKind::Port, site.place(port)));
         let text = inputs.snapshot.file(&site.file);

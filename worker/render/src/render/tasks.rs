@@ -9,7 +9,7 @@ use super::engine::Engine;
 use super::inline_templates::task_template;
 use super::scripts;
 use crate::component::Folder;
-use crate::component::tasks::TaskEntry;
+use crate::component::task_entry::TaskEntry;
 
 pub(super) struct RenderedTask<'a> {
     pub(super) folder: &'a Folder,
@@ -63,7 +63,7 @@ pub(super) fn of_component<'a>(
         }))
     };
     let (mut tasks, mut findings) = (Vec::new(), Findings::default());
-    for (name, entry) in &folder.tasks.entries {
+    for (name, entry) in &folder.definition.tasks {
         let stages = [TaskStage::Input, TaskStage::Prepare, TaskStage::Plan].map(Some);
         let stages = [None].into_iter().chain(stages);
         let rendered = stages.map(|stage| render(name, entry, stage));

@@ -73,7 +73,7 @@ impl BackupLayout {
 
 /// The names of a new cluster's data that was defined manually, and so has brought no backups.
 pub(super) fn awaiting_backups(model: &Model, components: &Components) -> BTreeSet<String> {
-    if !model.cluster.further().awaits_backups() {
+    if !model.cluster.awaits_backups() {
         return BTreeSet::new();
     }
     let layout = BackupLayout::with_components(model, components);

@@ -273,7 +273,7 @@ impl<'a> FaultGraph<'a> {
     fn database(&self, status: &SiteStatus) -> Cause<'a> {
         let model = &self.facts.topology.model;
         let site = model.sites.get(status.site.as_ref()?)?;
-        let service = databases::service_of(model, site.further().stack.as_deref()?)?;
+        let service = databases::service_of(model, site.stack()?)?;
         self.find(|fault| match fault {
             Service(standing) => standing.component.as_str() == service && standing.is_down(),
             _ => false,
@@ -284,7 +284,7 @@ impl<'a> FaultGraph<'a> {
     fn backend(&self, status: &SiteStatus) -> Cause<'a> {
         let (model, label) = (&self.facts.topology.model, status.site.as_ref()?);
         let site = model.sites.get(label)?;
-        let stack = site.further().stack.as_deref();
+        let stack = site.stack();
         let name = stack.unwrap_or_else(|| label.as_str());
         let is_application = |fault: HealthItem<'a>| match fault {
             Watch(reading) => reading

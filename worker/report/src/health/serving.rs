@@ -44,7 +44,7 @@ impl DeployScope {
     fn has_site(&self, status: &SiteStatus, facts: &HealthFacts) -> bool {
         status.site.as_ref().is_some_and(|label| {
             let site = facts.topology.model.sites.get(label);
-            let stack = site.and_then(|site| site.further().stack.as_deref());
+            let stack = site.and_then(|site| site.stack());
             self.contains(label.as_str()) || stack.is_some_and(|stack| self.contains(stack))
         })
     }

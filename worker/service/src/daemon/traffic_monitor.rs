@@ -217,7 +217,7 @@ impl TrafficMonitor {
         watch.attempted = before.attempted;
         watch.gaps = std::mem::take(&mut before.gaps);
         let mut sites = health.facts.topology.model.sites.values();
-        watch.is_muted = !sites.any(|site| site.further().traffic().alert);
+        watch.is_muted = !sites.any(|site| site.traffic.alert);
         due.extend(before.sites.keys().cloned());
         if due.is_empty() {
             return Ok(watch);
@@ -226,7 +226,7 @@ impl TrafficMonitor {
             !before.sites.is_empty() && is_disturbed(health, nodes, &watch, now).await;
         let (cluster, model) = (&reconciler.cluster, &health.facts.topology.model);
         for (name, site) in model.sites.iter().filter(|(name, _)| due.contains(*name)) {
-            let policy = site.further().traffic();
+            let policy = site.traffic.clone();
             let state = before
                 .sites
                 .remove(name)
@@ -249,7 +249,7 @@ impl TrafficMonitor {
                 let alert = TrafficAlert {
                     site: name.clone(),
                     file: site.file.to_string(),
-                    stack: site.further().stack.clone(),
+                    stack: site.stack().map(str::to_owned),
                     undo: Box::pin(choice.undo(incident, known)).await?,
                     incident: incident.clone(),
                 };

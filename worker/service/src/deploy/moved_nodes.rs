@@ -162,7 +162,7 @@ fn only_gets_a_jump(was: Option<&Defined<Node>>, is: Option<&Defined<Node>>) -> 
     was.zip(is).is_some_and(|(was, is)| {
         let mut addresses = was.addresses.iter();
         let stay = addresses.all(|(network, own)| address_of(is, network) == Some(own.value));
-        stay && is.ssh.jump.is_some() && !is.jumps().eq(was.jumps())
+        stay && !is.ssh.jump.is_empty() && !is.jumps().eq(was.jumps())
     })
 }
 

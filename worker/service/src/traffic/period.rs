@@ -52,9 +52,7 @@ impl TrafficPeriod {
 /// The site of this name, and those of the stack of this name.
 pub fn sites_named<'a>(model: &'a Model, name: &str) -> Vec<&'a Label> {
     let sites = model.sites.iter();
-    let named = sites.filter(|(own, site)| {
-        own.as_str() == name || site.further().stack.as_deref() == Some(name)
-    });
+    let named = sites.filter(|(own, site)| own.as_str() == name || site.stack() == Some(name));
     named.map(|(name, _)| name).collect()
 }
 

@@ -42,7 +42,7 @@ pub(crate) async fn site_history(
     let files = source
         .folder_versions(commits.clone(), site.file.to_string())
         .await?;
-    let stacks = match &site.further().stack {
+    let stacks = match site.stack() {
         Some(stack) => {
             source
                 .folder_versions(commits, format!("stacks/{stack}"))

@@ -3,8 +3,10 @@
 use windlass_engine::traffic::is_return;
 use windlass_model::model::names::Label;
 use windlass_model::model::stack::{Service, Stack};
-use windlass_model::model::{self, Model};
+use windlass_model::model::traffic::TrafficPolicy;
+use windlass_model::model::{self, Model, Site};
 use windlass_model::snapshot::Snapshot;
+use windlass_model::yaml::At;
 
 /// A site in one commit.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -18,9 +20,9 @@ impl SiteVersions {
         let Some(site) = model.sites.get(name) else {
             return Self::default();
         };
-        let stack = site.further().stack.as_deref();
+        let stack = site.stack();
         Self {
-            site: serde_json::to_string(&**site).ok(),
+            site: served(site),
             stack: stack.and_then(|name| model.stack(name)).cloned(),
         }
     }
@@ -59,4 +61,13 @@ impl SiteVersions {
                 .all(has_same_settings)
             && self.site == former.site
     }
+}
+
+/// What a site serves, and where. Maintenance and the rules for its traffic make no new version.
+fn served(site: &Site) -> Option<String> {
+    let mut site = site.clone();
+    site.closed = At::default();
+    site.bypass = None;
+    site.traffic = TrafficPolicy::default();
+    serde_json::to_string(&(&site, site.placement())).ok()
 }

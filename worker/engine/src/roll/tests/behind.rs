@@ -7,7 +7,7 @@ use windlass_model::stored::ProbeView;
 use super::*;
 use crate::members::Machines;
 use crate::observed::NodeObservation;
-use crate::plan::{OnFailure, OnNewerCommit, PlanningContext};
+use crate::plan::{OnFailure, OnNewerCommit, Outline};
 
 /// All of `a` to `d` have a turn, with these gates.
 fn fixture(gates: &[Gate]) -> PlanFixture {
@@ -19,7 +19,7 @@ fn fixture(gates: &[Gate]) -> PlanFixture {
     let states = names.map(|name| (name, state(Some(&part(name, "old")))));
     let parts = names.map(|name| part(name, "new"));
     let mut fixture = PlanFixture::new(bundle("new", parts.to_vec()), states.to_vec());
-    fixture.jumps = [(node("b"), node("a")), (node("c"), node("a"))].into();
+    fixture.jumps = ["b", "c"].map(|name| (node(name), vec![node("a")])).into();
     fixture
 }
 
@@ -96,13 +96,13 @@ fn a_node_that_is_offline_blocks_no_turn_of_its_jump_node() {
 #[test]
 fn a_further_jump_node_has_the_same_gate() {
     let snapshot = example::edited("nodes/homelab.yaml", "ssh:", "ssh:\n  jump: [vps1, vps2]");
-    let context = PlanningContext::new(&load(&snapshot).model.unwrap(), None);
+    let outline = Outline::from_model(&load(&snapshot).model.unwrap());
     let names = ["homelab", "vps1", "vps2"];
     let parts = names.map(|name| release(name, "new", &[], Vec::new(), Vec::new()));
     let states = names.map(|name| (name, state(None)));
     let mut fixture = PlanFixture::new(bundle("new", parts.to_vec()), states.to_vec());
-    fixture.jumps = [(node("homelab"), node("vps1"))].into();
-    let plan = fixture.plan_with(&context);
+    fixture.jumps = outline.jumps;
+    let plan = fixture.plan();
     let counts: Vec<usize> = plan.turns.values().map(|turn| turn.gates.len()).collect();
     assert_eq!(counts, [0, 1, 1]);
 }

@@ -97,12 +97,12 @@ fn forwarded<'m>(
         let listen = forward.listen.iter().find(|it| {
             it.protocol.as_str() == port.protocol && (it.first..=it.last).contains(&port.published)
         })?;
-        let mut nodes = model.nodes_of(&forward.on).into_iter();
+        let mut nodes = model.nodes_of(&forward.placement()).into_iter();
         let holder = Holder {
             who: format!("the forward `{name}`"),
             at: Some(forward.place(listen)),
         };
-        let is_its_own = forward.further.stack.as_ref() == Some(&stack.name);
+        let is_its_own = forward.stack() == Some(stack.name.as_str());
         let collides = |node: &&NodeName| {
             service.nodes.contains(node) && !(is_its_own && forward.is_direct(listen.value, node))
         };

@@ -22,15 +22,16 @@ pub(super) fn resolve(
     findings: &mut Findings,
 ) {
     model.forwards.retain(|_, forward| {
-        let Some(name) = forward.further.stack.clone() else {
+        let Some(name) = forward.stack().map(str::to_owned) else {
             return true;
         };
         match target(forward, &name, stacks) {
             Ok((service, port)) => {
-                forward.further.instances.clone_from(&service.nodes);
-                forward.further.is_stopped = (stacks.iter())
+                let forward = forward.make_mut();
+                forward.instances.clone_from(&service.nodes);
+                forward.is_stopped = (stacks.iter())
                     .any(|it| it.name == name && it.stopped.contains(service.name.as_str()));
-                let to = &mut forward.make_mut().to;
+                let to = &mut forward.to;
                 to.value.node = service.nodes.first().map(|node| to.with(node.clone()));
                 to.value.port = port.map(|port| to.with(Port::new(port)));
                 true
@@ -144,7 +145,7 @@ fn no_port(stack: &Stack, number: u16, protocol: &str) -> Box<Finding> {
 
 /// Refuses what cannot work where clients reach the container without a carrier.
 fn bypassed(snapshot: &Snapshot, model: &Model, forward: &Defined<Forward>) -> Option<Finding> {
-    let nodes = model.nodes_of(&forward.on);
+    let nodes = model.nodes_of(&forward.placement());
     let mut listen = forward.listen.iter();
     let ports = listen.find(|ports| {
         nodes

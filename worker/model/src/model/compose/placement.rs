@@ -53,7 +53,7 @@ pub(super) fn component_nodes(model: &Model, snapshot: &Snapshot, schema: &str) 
 }
 
 fn overridden<'a>(model: &'a Model, component: &str) -> Option<&'a Selector> {
-    let on = model.cluster.further.placement(component)?;
+    let on = model.cluster.placement(component)?;
     Some(&on.value)
 }
 

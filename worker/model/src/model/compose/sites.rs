@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::stack::{Service, ServiceKind, Stack};
 use crate::codes::{Code, definitions as codes};
 use crate::finding::{Finding, Findings};
-use crate::model::definitions::{Upstream, UpstreamForm};
+use crate::model::definitions::Upstream;
 use crate::model::scalars::Port;
 use crate::model::{Defined, Model, Site};
 use crate::yaml::{At, nearest};
@@ -19,17 +19,16 @@ pub(super) fn resolve(
     findings: &mut Findings,
 ) {
     model.sites.retain(|_, site| {
-        let Some(UpstreamForm::Stack(name)) = site.further.upstream() else {
+        let Some(Upstream::Stack(name)) = &site.on else {
             return true;
         };
         let name = name.with(name.to_string());
         match instances(site, &name, stacks) {
             Ok((stack, service, number)) => {
                 let nodes = service.nodes.iter().map(|node| name.with(node.clone()));
-                site.further.stack = Some(name.value.clone());
-                site.further.is_stopped = stack.stopped.contains(service.name.as_str());
                 let site = site.make_mut();
-                site.on = Some(Upstream::Nodes(nodes.collect()));
+                site.chosen = nodes.collect();
+                site.is_stopped = stack.stopped.contains(service.name.as_str());
                 site.port
                     .get_or_insert_with(|| name.with(Port::new(number)));
                 true

@@ -39,11 +39,7 @@ pub(super) fn networks(view: &View<'_>, findings: &mut Findings) {
     }
     let edge = &cluster.edge;
     let published = [Some(&edge.network), edge.network6.as_ref()];
-    for network in published
-        .into_iter()
-        .flatten()
-        .chain(cluster.further.internals())
-    {
+    for network in published.into_iter().flatten().chain(cluster.internals()) {
         if !cluster.networks.contains_key(&network.value) {
             findings.push(
                 unknown(codes::UNKNOWN_NETWORK, "network", network.as_str(), known())

@@ -67,7 +67,7 @@ pub(super) fn zone(view: &View<'_>, findings: &mut Findings) {
 /// The keys of `acme.dns` describe one way to write the records.
 fn provider_keys(view: &View<'_>) -> Option<Finding> {
     let cluster = &view.model.cluster;
-    let dns = cluster.further.acme_dns()?;
+    let dns = cluster.acme.as_ref()?.dns.as_ref()?;
     let has_provider = dns.provider().is_some();
     let zone = dns.zone.as_ref().map(|zone| cluster.place(zone));
     let of_bind = zone.or_else(|| Some(cluster.place(dns.network.as_ref()?)));

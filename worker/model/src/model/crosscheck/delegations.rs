@@ -149,7 +149,7 @@ fn nodes_by_address<'a>(view: &View<'a>) -> BTreeMap<String, &'a NodeName> {
                 .iter()
                 .any(|it| (it.first..=it.last).contains(&53))
         })
-        .flat_map(|forward| model.nodes_of(&forward.on))
+        .flat_map(|forward| model.nodes_of(&forward.placement()))
         .collect();
     let nodes = model.nodes.iter();
     nodes

@@ -57,7 +57,7 @@ pub(super) fn targets_are_whole(view: &View<'_>, findings: &mut Findings) {
                 findings.extend(unresolvable(address).map(|own| own.at(forward.place(address))));
             }
             (Some(node), None, None)
-                if forward.further.stack.is_some() || is_internal(view.model, node) => {}
+                if forward.stack().is_some() || is_internal(view.model, node) => {}
             (Some(node), None, None) => findings.push(wrong(
                 "the forward does not say in which network it reaches the node".to_owned(),
                 &network_hint(view.model, node),

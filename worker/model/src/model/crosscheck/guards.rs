@@ -24,10 +24,9 @@ pub(super) fn cover(view: &View<'_>, findings: &mut Findings) {
     }
     for site in sites().filter(is_guarded) {
         let others = site.port.and_then(|port| open.get(&port.get()));
-        let mut same = others
-            .into_iter()
-            .flatten()
-            .filter(|other| other.on == site.on);
+        let mut same = others.into_iter().flatten().filter(|other| {
+            other.placement() == site.placement() && other.addresses() == site.addresses()
+        });
         findings.extend(same.find_map(|other| way_round(&by_host, site, other)));
     }
 }

@@ -13,7 +13,7 @@ pub(super) fn targets_lead_away(view: &View<'_>, findings: &mut Findings) {
     let to_machines = model
         .forwards
         .values()
-        .filter(|forward| forward.further.stack.is_none());
+        .filter(|forward| forward.stack().is_none());
     for forward in to_machines.filter(|own| is_circle(model, own)) {
         let finding = Finding::warning(codes::UPSTREAM, "the forward points to its own port");
         let hint = "write another `port` below `to`, or leave the target out of `on`";
@@ -48,7 +48,7 @@ fn is_circle(model: &Model, forward: &Forward) -> bool {
         to.node.as_deref() == Some(*name) || addresses.any(|own| Some(own.value) == ip)
     };
     let is_itself = to.address.as_deref().is_some_and(is_local);
-    is_own_port && (is_itself || model.nodes_of(&forward.on).iter().any(is_target))
+    is_own_port && (is_itself || model.nodes_of(&forward.placement()).iter().any(is_target))
 }
 
 fn is_edge(site: &Site, address: &Host) -> bool {

@@ -24,15 +24,15 @@ fn placements<'a>(view: &View<'a>) -> Vec<(&'a str, Placement)> {
     let forwards = model
         .forwards
         .values()
-        .map(|forward| (&*forward.file, &forward.on));
+        .map(|forward| (&*forward.file, forward.placement()));
     let zones = model.zones.values().flat_map(|zone| {
         [
             (&*zone.file, &zone.primary),
             (&*zone.file, &*zone.secondaries),
         ]
     });
-    let others = forwards.chain(zones).map(|(file, own)| (file, own.clone()));
-    sites.chain(others).collect()
+    let zones = zones.map(|(file, own)| (file, own.clone()));
+    sites.chain(forwards).chain(zones).collect()
 }
 
 /// The nodes that placements, waves and forwards name, each with its place.
@@ -50,7 +50,7 @@ fn named_nodes(view: &View<'_>) -> Vec<(String, Location)> {
             );
         }
     }
-    for on in cluster.further.placements() {
+    for on in cluster.placements() {
         if let Selector::Nodes(nodes) = &on.value {
             named.extend(
                 nodes

@@ -54,7 +54,10 @@ pub(super) fn collisions(view: &View<'_>, findings: &mut Findings) {
         findings.extend(all.claim(&model.instances(site), ports, &who, &site.place(port), true));
     }
     for (name, forward) in &model.forwards {
-        let (who, nodes) = (format!("the forward `{name}`"), model.nodes_of(&forward.on));
+        let (who, nodes) = (
+            format!("the forward `{name}`"),
+            model.nodes_of(&forward.placement()),
+        );
         for ports in forward.listen.iter() {
             findings.extend(all.claim(&nodes, ports.value, &who, &forward.place(ports), false));
         }

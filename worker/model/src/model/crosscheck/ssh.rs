@@ -89,7 +89,7 @@ fn bad_jump(model: &Model, name: &NodeName, node: &Node, jump: &At<NodeName>) ->
         let hint = "name a node that the worker reaches directly, or remove `jump`";
         return Some(Finding::error(codes::SSH, message).hint(hint));
     }
-    if let Some(next) = &through.ssh.jump {
+    if let Some(next) = through.ssh.jump.first() {
         return Some(second_hop(model, name, jump, through, next));
     }
     if through.is_retired() && !node.is_retired() {
@@ -123,7 +123,7 @@ fn second_hop(
             "`{name}` is reached through `{jump}`, and that through `{next}`: the worker takes one jump only"
         );
         let last = model.nodes.get(&next.value);
-        let hint = match last.filter(|last| last.ssh.jump.is_none()) {
+        let hint = match last.filter(|last| last.ssh.jump.is_empty()) {
             Some(_) => {
                 format!("write `jump: {next}`, with an address of `{name}` that `{next}` reaches")
             }
@@ -141,7 +141,7 @@ fn challenges_behind_jump(model: &Model) -> Option<Finding> {
     let name = *model.nodes_of(&model.zones.get(&zone)?.primary).first()?;
     let node = model.nodes.get(name)?;
     let is_edge = node.has_role(model.cluster.edge.role.as_str());
-    let jump = node.ssh.jump.as_ref().filter(|_| !is_edge)?;
+    let jump = node.ssh.jump.first().filter(|_| !is_edge)?;
     let message = format!(
         "the worker writes DNS challenges to port 53 of `{name}` directly, not through `{jump}`"
     );

@@ -53,7 +53,10 @@ pub(super) fn peers<'a>(view: &View<'a>, findings: &mut Findings) {
     }
     for (name, forward) in &model.forwards {
         if let Some(to) = &forward.to.node {
-            let (from, what) = (model.nodes_of(&forward.on), format!("the forward `{name}`"));
+            let (from, what) = (
+                model.nodes_of(&forward.placement()),
+                format!("the forward `{name}`"),
+            );
             tell(&from, &[&to.value], &what, forward.place(to));
         }
     }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use crate::ids::NodeName;
-use crate::model::jumps;
 use crate::model::names::{Host, Label, UserName};
 use crate::model::retired::Retired;
 use crate::model::scalars::{OneOrMany, Port, Several};
@@ -37,6 +37,11 @@ pub struct Node {
 }
 
 impl Node {
+    /// The nodes through which the worker reaches it, in the order in which they are tried.
+    pub fn jumps(&self) -> impl Iterator<Item = &At<NodeName>> + Clone {
+        self.ssh.jump.iter()
+    }
+
     /// Whether it runs only what all nodes have.
     pub fn is_retired(&self) -> bool {
         self.retired.is_some_and(|at| at.value == Retired::Yes)
@@ -66,10 +71,10 @@ pub struct Ssh {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listen: Option<At<OneOrMany<Port>>>,
     /// The node to connect through, as with `ssh -J`. Several nodes are tried in order.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "jumps::first")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "jump_nodes")]
     #[schemars(with = "Option<Several<NodeName>>")]
-    pub jump: Option<At<NodeName>>,
+    pub jump: Vec<At<NodeName>>,
     /// The login name.
     #[serde(default = "ssh_user")]
     pub user: UserName,
@@ -94,6 +99,16 @@ impl Ssh {
             ports.push(self.port.get());
         }
         ports
+    }
+}
+
+fn jump_nodes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<At<NodeName>>, D::Error> {
+    let written = Option::<Several<NodeName>>::deserialize(from)?;
+    match written.as_deref() {
+        Some([]) => Err(D::Error::custom(
+            "the list is empty: name a jump node, or remove `jump`",
+        )),
+        nodes => Ok(nodes.unwrap_or_default().to_vec()),
     }
 }
 

@@ -10,10 +10,12 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::access::{Auth, Client, not_empty};
 use super::own_vars::OwnVars;
-use super::placement::{Placement, Upstream, UpstreamForm, upstream};
+use super::placement::{Placement, Upstream};
 use super::redirect::Redirect;
+use crate::ids::{Digest, NodeName};
 use crate::model::names::{Host, HostName, HostPattern, Label, PathPrefix, UrlPath};
 use crate::model::scalars::{Port, Seconds, Several};
+use crate::model::traffic::TrafficPolicy;
 use crate::yaml::At;
 
 /// A website, or some paths of one.
@@ -39,12 +41,7 @@ pub struct Site {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redirect_from: Option<Several<HostPattern>>,
     /// Where the application runs. Required unless `redirect` is a URL.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "upstream"
-    )]
-    #[schemars(with = "Option<UpstreamForm>")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<Upstream>,
     /// The application's port. Required unless `redirect` is a URL or the stack publishes only one
     /// port.
@@ -98,6 +95,21 @@ pub struct Site {
     /// Custom configuration, under the name of the component that uses it.
     #[serde(default, skip_serializing_if = "OwnVars::is_empty")]
     pub vars: OwnVars,
+    /// Closes the site for maintenance: visitors get its `maintenance` page with status 503.
+    #[serde(default)]
+    pub closed: At<bool>,
+    /// While `closed`: the SHA-256 of the token that opens the site for its owner, from `windlass app maintenance`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bypass: Option<At<Digest>>,
+    /// What follows when visitors' requests fail.
+    #[serde(default)]
+    pub traffic: TrafficPolicy,
+    /// The nodes that `on.roles` or `on.stack` stands for. `resolve_roles` or `compose::sites` sets it.
+    #[serde(skip)]
+    pub(in crate::model) chosen: Vec<At<NodeName>>,
+    /// Whether the service of its stack has `x-stopped`. `compose::sites` sets it.
+    #[serde(skip)]
+    pub(in crate::model) is_stopped: bool,
     /// Its hosts whose DNS and certificate are another site's, with that site. `derive_holders` sets it.
     #[serde(skip)]
     pub(in crate::model) holders: BTreeMap<HostName, Label>,
@@ -154,7 +166,37 @@ impl Site {
 
     /// `None` where the application is on no node.
     pub fn placement(&self) -> Option<Placement> {
-        self.on.as_ref()?.placement()
+        match self.on.as_ref()? {
+            Upstream::Role(role) => Some(Placement::Role(role.clone())),
+            Upstream::Nodes(nodes) => Some(Placement::Nodes(nodes.clone())),
+            Upstream::Roles(_) | Upstream::Stack(_) => Some(Placement::Nodes(self.chosen.clone())),
+            Upstream::Address(_) => None,
+        }
+    }
+
+    /// The name in `on.stack`.
+    pub fn stack(&self) -> Option<&str> {
+        match &self.on {
+            Some(Upstream::Stack(name)) => Some(name.as_str()),
+            _ => None,
+        }
+    }
+
+    pub(in crate::model) fn roles(&self) -> Option<&[At<Label>]> {
+        match &self.on {
+            Some(Upstream::Roles(roles)) => Some(roles.as_slice()),
+            _ => None,
+        }
+    }
+
+    /// Whether visitors get the maintenance page: it has `closed`, or its service is stopped.
+    pub fn is_closed(&self) -> bool {
+        self.closed.value || self.is_stopped
+    }
+
+    /// `bypass`, which has an effect only with `closed`.
+    pub fn active_bypass(&self) -> Option<&At<Digest>> {
+        self.bypass.as_ref().filter(|_| self.closed.value)
     }
 
     /// The machines of the application that are no nodes.

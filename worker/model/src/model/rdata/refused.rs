@@ -7,9 +7,9 @@ use super::{owner, rdata};
 use crate::finding::{Excerpt, Finding, Findings, Location};
 use crate::model::names::DomainName;
 use crate::model::record_set::relative;
-use crate::model::written;
-use crate::model::zone::file_name;
+use crate::model::zone::{Zone, file_name};
 use crate::snapshot::Snapshot;
+use crate::yaml;
 
 /// By owner and type: each value as it is rendered, with its place.
 type Values = BTreeMap<(String, String), Vec<(String, Location)>>;
@@ -43,7 +43,7 @@ fn zone_of_path<'a>(snapshot: &'a Snapshot, path: &str) -> Option<(&'a str, Doma
 }
 
 fn values(snapshot: &Snapshot, file: &str, name: &DomainName) -> Option<Values> {
-    let zone = written::zone(file, snapshot.file(file)?).ok()?;
+    let zone: Zone = yaml::parse(file, snapshot.file(file)?).ok()?;
     let mut values = Values::new();
     for record in &zone.records {
         let kind = record.kind.value;

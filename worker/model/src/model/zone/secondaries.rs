@@ -21,6 +21,8 @@ use crate::yaml::At;
 pub struct Secondaries {
     /// `None` where none of `role`, `roles` and `nodes` is written.
     pub placement: Option<Placement>,
+    /// `resolve_roles` puts the nodes that have these into `placement`.
+    pub(in crate::model) roles: Option<Vec<At<Label>>>,
     pub address: Vec<At<SecondaryAddress>>,
     pub key: Option<At<String>>,
 }
@@ -47,21 +49,6 @@ struct Written {
     key: Option<At<String>>,
 }
 
-#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "Written")]
-pub(in crate::model) struct WrittenSecondaries {
-    pub(in crate::model) servers: Secondaries,
-    pub(in crate::model) roles: Option<Vec<At<Label>>>,
-}
-
-impl TryFrom<Written> for WrittenSecondaries {
-    type Error = &'static str;
-    fn try_from(written: Written) -> Result<Self, Self::Error> {
-        let roles = written.roles.clone();
-        Secondaries::try_from(written).map(|servers| Self { servers, roles })
-    }
-}
-
 impl Secondaries {
     pub fn is_left_out(&self) -> bool {
         *self == Self::default()
@@ -85,11 +72,11 @@ impl TryFrom<Written> for Secondaries {
         if written.roles.is_some() && (written.role.is_some() || written.nodes.is_some()) {
             return Err("`secondaries` has `roles` beside `role` or `nodes`: keep one of them");
         }
-        // The nodes of `roles` are filled in once the nodes are read.
-        let nodes = written.nodes.or_else(|| written.roles.map(|_| Vec::new()));
-        let nodes = nodes.map(Placement::Nodes);
+        let unresolved = written.roles.as_ref().map(|_| Vec::new());
+        let nodes = written.nodes.or(unresolved).map(Placement::Nodes);
         Ok(Self {
             placement: written.role.map(Placement::Role).or(nodes),
+            roles: written.roles,
             address: written.address,
             key: written.key,
         })

@@ -20,7 +20,7 @@ const MODULE: &str = "DJANGO_SETTINGS_MODULE";
 /// The stack, if one of its sites admits everyone.
 fn public_stack<'m>(model: &'m Model, name: &str) -> Option<&'m Stack> {
     let sites = model.sites.values();
-    let mut own = sites.filter(|site| site.further().stack.as_deref() == Some(name));
+    let mut own = sites.filter(|site| site.stack() == Some(name));
     model
         .stack(name)
         .filter(|_| own.any(|site| site.auth.is_none()))

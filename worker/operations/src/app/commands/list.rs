@@ -94,7 +94,7 @@ fn rows(change: &RepoChange) -> Result<Rows> {
             .source("time")
             .and_then(|time| time.parse::<Timestamp>().ok());
         let mut sites = model.sites.values();
-        let site = sites.find(|site| site.further().stack.as_ref() == Some(name));
+        let site = sites.find(|site| site.stack() == Some(name.as_str()));
         let cells = [
             Some(name.clone()),
             site.and_then(|site| Some(site.hosts.first()?.as_str().to_owned())),

@@ -44,13 +44,13 @@ pub(crate) fn plan(
 ) -> Result<Vec<String>> {
     let model = change.model()?;
     let sites = model.sites.values();
-    let mut sites = Vec::from_iter(sites.filter(|it| it.further().stack.as_deref() == Some(stack)));
+    let mut sites = Vec::from_iter(sites.filter(|it| it.stack() == Some(stack)));
     ensure!(
         !sites.is_empty(),
         "{stack} has no site: `windlass app stop {stack}` stops its services"
     );
     // A site that the owner has closed manually must not open with the others.
-    sites.retain(|site| site.further().closed().is_none() || site.further().bypass().is_some());
+    sites.retain(|site| !site.closed.value || site.bypass.is_some());
     ensure!(
         !sites.is_empty(),
         "the sites of {stack} were closed manually: remove `closed` from their files first"

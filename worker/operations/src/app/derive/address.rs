@@ -28,7 +28,7 @@ pub(super) fn derive(
         draft.before.clone(),
     );
     let mut sites = Vec::from_iter(before.sites.values());
-    sites.retain(|site| site.further().stack.as_deref() == Some(draft.name()));
+    sites.retain(|site| site.stack() == Some(draft.name()));
     let main = sites.iter().find(|site| *site.file == *file);
     let (main, stack) = main
         .zip(difference.existing)

@@ -76,7 +76,7 @@ impl AppDescription {
     ) -> Result<()> {
         let (name, service) = (&self.name, settings.service.as_deref());
         let mut sites = Vec::from_iter(model.sites.values());
-        sites.retain(|site| site.further().stack.as_ref() == Some(name));
+        sites.retain(|site| site.stack() == Some(name.as_str()));
         let has_password = sites
             .iter()
             .all(|site| site.auth.is_some() && (site.tls.is_some() || !site.is_whole()));

@@ -50,7 +50,7 @@ fn scale(cluster: &Cluster, words: &[&str]) -> Result<Outcome> {
 
 fn is_closed(cluster: &Cluster) -> bool {
     let model = cluster.model();
-    model.sites.values().all(|site| site.further().is_closed())
+    model.sites.values().all(|site| site.is_closed())
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn a_forward_to_a_stopped_service_is_not_expected_to_answer() {
     for stops in [true, false] {
         switch(&cluster, stops, &[]);
         let model = cluster.model();
-        let closed = model.forwards.values().map(|it| it.further().is_closed());
+        let closed = model.forwards.values().map(|it| it.is_stopped);
         assert_eq!(Vec::from_iter(closed), [stops]);
     }
 }

@@ -28,10 +28,9 @@ pub(crate) fn declare(
     file: &str,
     bytes: &[u8],
     component: &mut Component,
-    written: &Value,
 ) -> Result<VarTypes, Findings> {
     let mut parser = Parser::default();
-    let types = parser.below("var_types", |it| it.variables(component, written));
+    let types = parser.below("var_types", |it| it.variables(component));
     if !parser.mistakes.is_empty() {
         let places = FilePlaces::new(file, bytes);
         let mistakes = parser.mistakes.into_iter().take(MOST_FINDINGS);
@@ -117,7 +116,8 @@ impl Parser {
         flag.unwrap_or(false)
     }
 
-    fn variables(&mut self, component: &Component, written: &Value) -> VarTypes {
+    fn variables(&mut self, component: &Component) -> VarTypes {
+        let written = &component.var_types;
         if written.is_null() {
             return VarTypes::default();
         }

@@ -82,7 +82,7 @@ impl SinglePoint {
             ));
         }
         for (name, forward) in &model.forwards {
-            let listening = model.nodes_of(&forward.on);
+            let listening = model.nodes_of(&forward.placement());
             let mut target =
                 Vec::from_iter(listening.iter().filter_map(|node| forward.target_of(node)));
             target.dedup();
@@ -213,7 +213,7 @@ impl<'a> NodeLoss<'a> {
             }
             DrillSubject::Site(name) => {
                 let site = self.model.sites.get(name.as_str())?;
-                let stack = self.model.stack(site.further().stack.as_deref()?)?;
+                let stack = self.model.stack(site.stack()?)?;
                 let (mut services, needed) = (
                     floating::on(stack, self.node),
                     floating::behind_sites(stack),
@@ -271,11 +271,7 @@ impl<'a> NodeLoss<'a> {
 
     fn site(&self, site: &Defined<Site>, components: &Components) -> Option<SoleDependency> {
         let model = self.model;
-        let stack = site
-            .further()
-            .stack
-            .as_deref()
-            .and_then(|name| model.stack(name));
+        let stack = site.stack().and_then(|name| model.stack(name));
         let edges = with_role(model, model.cluster.edge.role.as_str());
         self.takes(&model.instances(site))
             .or_else(|| self.stack(stack?, components))

@@ -37,7 +37,7 @@ pub(super) async fn of_applications(view: &PageView) -> anyhow::Result<BTreeMap<
     else {
         return Ok(all);
     };
-    let mut stacks: BTreeMap<&String, Vec<&Label>> = BTreeMap::new();
+    let mut stacks: BTreeMap<&str, Vec<&Label>> = BTreeMap::new();
     for (name, site) in health
         .facts
         .topology
@@ -46,7 +46,7 @@ pub(super) async fn of_applications(view: &PageView) -> anyhow::Result<BTreeMap<
         .iter()
         .filter(|_| traffic.is_counted)
     {
-        if let Some(stack) = &site.further().stack {
+        if let Some(stack) = site.stack() {
             stacks.entry(stack).or_default().push(name);
         }
     }
@@ -56,7 +56,7 @@ pub(super) async fn of_applications(view: &PageView) -> anyhow::Result<BTreeMap<
             false => String::new(),
         };
         all.insert(
-            stack.clone(),
+            stack.to_owned(),
             json!({ "path": path(view, stack), "charts_html": charts }),
         );
     }

@@ -25,7 +25,7 @@ fn published<'a>(stacks: &[&'a Stack]) -> BTreeMap<(&'a str, &'a str, u16), &'a 
 pub(super) fn findings(model: &Model, old: &[&Stack], new: &[&Stack]) -> Vec<Finding> {
     let (before, after) = (published(old), published(new));
     let forwards = model.forwards.values();
-    let to_nodes = forwards.filter(|forward| forward.further.stack.is_none());
+    let to_nodes = forwards.filter(|forward| forward.stack().is_none());
     let findings = to_nodes.filter_map(|forward| {
         let node = forward.to.node.as_ref()?.as_str();
         forward.listen.iter().find_map(|listen| {

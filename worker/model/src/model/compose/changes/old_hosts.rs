@@ -68,14 +68,14 @@ pub(super) fn findings(
 fn renamed_hosts(before: &Model, after: &Model, stack: &str) -> BTreeMap<String, String> {
     let mut sites = BTreeMap::<&str, &Site>::new();
     for (name, site) in &after.sites {
-        if site.further.stack.as_deref() == Some(stack) {
+        if site.stack() == Some(stack) {
             sites.insert(name.as_str(), site);
         }
     }
     let mut renamed = BTreeMap::new();
     for (name, old) in &before.sites {
         let new = sites.get(name.as_str()).or_else(|| sites.values().next());
-        if old.further.stack.as_deref() == Some(stack)
+        if old.stack() == Some(stack)
             && let Some(main) = new.and_then(|site| site.main_host())
         {
             for host in &old.hosts {

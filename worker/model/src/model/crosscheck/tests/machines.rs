@@ -168,7 +168,6 @@ fn each_of_several_jump_nodes_is_checked() {
     let home = &model.nodes["homelab"];
     let jumps: Vec<&str> = home.jumps().map(|jump| jump.as_str()).collect();
     assert_eq!(jumps, ["vps2", "vps1"]);
-    assert_eq!(home.ssh.jump.as_ref(), home.jumps().next());
     for (list, code, line) in [
         ("\n    - vps1\n    - vps7", "WL122", 6),
         ("[vps1, vps1]", "WL131", 4),
