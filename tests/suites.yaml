@@ -300,7 +300,6 @@ suites:
     inputs:
       - worker/render/src/check/
       - worker/engine/src/effects
-      - worker/engine/src/stored/shown.rs
       - worker/report/src/preview/
       - worker/adapters/src/check/
       - worker/service/src/pipeline/
@@ -419,7 +418,7 @@ suites:
       - worker/engine/src/acceptance.rs
       - worker/engine/src/probe/
       - worker/engine/src/regression/
-      - worker/engine/src/stored/baseline.rs
+      - worker/engine/src/stored/plan.rs
       - worker/service/src/deploy/acceptance.rs
       - worker/service/src/roll/baseline.rs
       - worker/service/src/roll/comparison.rs
@@ -492,7 +491,6 @@ suites:
       - worker/cli/src/drill.rs
       - worker/cli/src/task.rs
       - worker/engine/src/plan/rolling_task/
-      - worker/engine/src/stored/rolling_task.rs
       - worker/model/src/release/
       - worker/model/src/stored/
       - worker/node/

@@ -12,6 +12,7 @@ use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::release::{
     Check, CheckOn, Command, FileMeta, Release, ReleaseComponent, ReleaseMeta,
 };
+use windlass_model::stored::release_digest;
 use windlass_tests::lab::{Lab, LabSpec, Node};
 
 pub const NEW: &str = "/etc/demo/new.conf";
@@ -169,7 +170,7 @@ pub fn command(run: &str) -> Command {
     Command {
         component: "demo".parse().unwrap(),
         label: format!("step `{}`", run.chars().take(40).collect::<String>()),
-        run: run.to_owned(),
+        run: run.into(),
         timeout: 20,
     }
 }
@@ -237,16 +238,13 @@ pub fn release(files: &[(&str, &str)]) -> Release {
         contents.insert(path(name), content.as_bytes().into());
     }
     let components = vec![component];
-    let meta = ReleaseMeta {
-        cluster: "example".parse().unwrap(),
-        node: "vps1".parse().unwrap(),
-        digest: Release::digest_of(&metas, &components),
+    let mut meta = ReleaseMeta {
         commit: "0000000".to_owned(),
         files: metas,
         components,
-        gates: Vec::new(),
-        sources: BTreeMap::new(),
+        ..ReleaseMeta::empty("example".parse().unwrap(), "vps1".parse().unwrap())
     };
+    meta.digest = release_digest(&meta, &meta.files);
     Release { meta, contents }
 }
 

@@ -1,5 +1,5 @@
-//! Some data is stored in the form of something else, because released types cannot grow. Only the
-//! file that decodes such a form may know it.
+//! Some data is stored in the form of something else, because digests cover those bytes. Only the
+//! file that converts such a form may know it.
 
 use super::sources::{Module, Sources};
 
@@ -11,54 +11,36 @@ enum Sign {
     Name(&'static str),
     /// The end of a path.
     Path(&'static str),
-    /// A field of a field.
-    Field(&'static str),
 }
 
-use Sign::{Field, Name, Path, Text};
+use Sign::{Name, Path, Text};
 
-const PROBE: &str = "model/src/stored/probe.rs";
-const REMOTE: &str = "model/src/stored/remote_probe.rs";
-const INSTANCE: &str = "model/src/stored/instance_probe.rs";
-const WATCH: &str = "model/src/stored/watch_options.rs";
-const APPLICATION: &str = "model/src/stored/application.rs";
+const GATE: &str = "model/src/stored/gate.rs";
+const INSTANCE: &str = "model/src/gate/instance.rs";
+const WATCH: &str = "model/src/stored/watch.rs";
 const SCRIPT: &str = "model/src/stored/script.rs";
 const TASKS: &str = "model/src/stored/tasks.rs";
-const BASELINE: &str = "engine/src/stored/baseline.rs";
-const ROLLING: &str = "engine/src/stored/rolling_task.rs";
-const ENTRY: &str = "model/src/stored/extension_entry.rs";
-/// The decoder, the source of real records, and two readers of an `EffectsView`.
-const RECORDS: &[&str] = &[
-    "engine/src/stored/shown.rs",
-    "engine/src/effects/records.rs",
-    "report/src/report/effects/lines.rs",
-    "report/src/report/effects/sets.rs",
-];
-const CARRIERS: &[&str] = &[
-    "model/src/stored/extension.rs",
-    "model/src/stored/digest.rs",
-    "engine/src/stored/extension.rs",
-];
+const ENTRIES: &str = "model/src/stored/source_entries.rs";
+const PLAN: &str = "engine/src/stored/plan.rs";
+const CARRIERS: &[&str] = &[ENTRIES, PLAN, "model/src/stored/release.rs"];
 
 /// The data, a sign of its form, and the files that have that sign.
 const FORMS: &[(&str, Sign, &[&str])] = &[
-    ("probes", Path("Probe::Command"), &[PROBE]),
-    ("remote probe", Text("# remote probe"), &[REMOTE]),
-    ("remote probe", Name("RemoteProbe"), &[REMOTE, PROBE]),
+    ("remote probe", Text("# remote probe"), &[GATE]),
     ("instance probe", Text("| grep -Ex "), &[INSTANCE]),
     ("instance probe", Text("--connect-to '::"), &[INSTANCE]),
     ("watch options", Text("# windlass watch"), &[WATCH]),
-    ("watch options", Text("nothing to report on"), &[WATCH]),
-    ("application name", Text("# application:"), &[APPLICATION]),
+    ("application name", Text("# application:"), &[WATCH]),
     ("action flags", Text("# windlass:"), &[SCRIPT]),
-    ("baseline", Text("# baseline"), &[BASELINE]),
-    ("baseline", Field("known.gates"), &[BASELINE]),
+    ("baseline", Text("# baseline"), &[PLAN]),
     ("tasks", Text("windlass-tasks"), &[TASKS]),
-    ("rolling task", Name("TASKS_COMPONENT"), &[TASKS, ROLLING]),
-    ("shows", Path("PublicThing::Record"), RECORDS),
-    ("extensions", Text("\0extension"), &[ENTRY]),
-    ("extensions", Name("extension_map"), CARRIERS),
-    ("extensions", Name("edit_extension_map"), CARRIERS),
+    ("source entries", Text("\0extension"), &[ENTRIES]),
+    ("source entries", Name("SourceEntries"), CARRIERS),
+    // These paths name the derived code, which leaves out the skipped fields.
+    ("gate", Path("Gate::deserialize"), &[]),
+    ("release", Path("ReleaseMeta::deserialize"), &[]),
+    ("plan", Path("Plan::deserialize"), &[]),
+    ("command diff", Path("CommandDiff::deserialize"), &[]),
 ];
 
 impl Sign {
@@ -71,7 +53,6 @@ impl Sign {
                 let end: Vec<String> = end.split("::").map(str::to_owned).collect();
                 file.paths.iter().any(|path| path.ends_with(&end))
             }
-            Field(fields) => file.fields.contains(fields),
         }
     }
 }
@@ -91,7 +72,10 @@ pub(super) fn only_its_decoder_knows_a_stored_form() {
             found.push(format!("{} knows the form of {data}: {sign:?}", file.path));
         }
     }
-    assert!(found.is_empty(), "use the views in `stored`: {found:#?}");
+    assert!(
+        found.is_empty(),
+        "use the fields, and leave the form to serde: {found:#?}"
+    );
 }
 
 /// Otherwise a rule would guard nothing after a rename.
@@ -107,17 +91,17 @@ pub(super) fn each_decoder_has_its_signs() {
 #[test]
 fn planted_leaks_are_found() {
     for (data, code) in [
-        ("probes", "matches!(p, Probe::Command { timeout: 6, .. })"),
         ("remote probe", "run.starts_with(\"# remote probe: \")"),
         ("instance probe", "run.split(\" | grep -Ex \")"),
         ("watch options", "format!(\"# windlass watch: {json}\")"),
         ("application name", "run.contains(\"# application: \")"),
         ("action flags", "run.contains(\"# windlass: always\")"),
-        ("baseline", "plan.known.gates.values()"),
         ("tasks", "name != \"windlass-tasks\""),
-        ("rolling task", "state.components.get(TASKS_COMPONENT)"),
-        ("shows", "let effects::PublicThing::Record { .. } = what;"),
-        ("extensions", "plan.extension_map().len()"),
+        (
+            "source entries",
+            "SourceEntries::take_from(&mut plan.sources)",
+        ),
+        ("plan", "Plan::deserialize(&value)"),
     ] {
         let source = format!("fn planted() {{ {code} }}");
         let file = Module::parse("service/src/planted.rs".to_owned(), &source);

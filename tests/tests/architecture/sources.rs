@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
-use syn::{Attribute, Item, Lit, Member, Meta, UseTree, Visibility};
+use syn::{Attribute, Item, Lit, Meta, UseTree, Visibility};
 
 /// The folders of the internal crates in `worker`. Each uses only earlier ones.
 pub(super) const CRATES: [&str; 9] = [
@@ -41,8 +41,6 @@ pub(super) struct Module {
     pub(super) paths: BTreeSet<Vec<String>>,
     /// Every identifier.
     pub(super) names: BTreeSet<String>,
-    /// Fields of fields, outside macros: "known.gates".
-    pub(super) fields: BTreeSet<String>,
     /// The values of its string literals.
     pub(super) strings: BTreeSet<String>,
 }
@@ -290,15 +288,6 @@ impl<'ast> Visit<'ast> for Module {
         let names = path.segments.iter().map(|part| part.ident.to_string());
         self.take_path(names.collect());
         visit::visit_path(self, path);
-    }
-
-    fn visit_expr_field(&mut self, field: &'ast syn::ExprField) {
-        if let syn::Expr::Field(base) = &*field.base
-            && let (Member::Named(outer), Member::Named(inner)) = (&base.member, &field.member)
-        {
-            self.fields.insert(format!("{outer}.{inner}"));
-        }
-        visit::visit_expr_field(self, field);
     }
 
     fn visit_macro(&mut self, call: &'ast syn::Macro) {

@@ -290,7 +290,7 @@ fn checking_programs(bundle: &Bundle, findings: &Findings) -> BTreeMap<String, S
         }
         let checks = component.checks.iter();
         for check in checks.filter(|check| check.on != CheckOn::Node) {
-            let mut lines = check.command.run.lines();
+            let mut lines = check.command.run.body.lines();
             let first = lines.find(|line| !line.trim().is_empty());
             let word = first.and_then(|line| line.split_whitespace().next());
             if let Some(word) = word.filter(|word| is_program(word)) {

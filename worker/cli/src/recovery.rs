@@ -8,7 +8,6 @@ use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::members::{AnswerWord, ComponentLook, Machines};
 use windlass_engine::observed::{Observed, UnusableRelease};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::ReleaseTask;
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::Message;
 use windlass_service::members::write_notes;
@@ -139,7 +138,7 @@ impl Recovery<'_> {
             return ErasePreview::Unreachable;
         };
         let task = state.current.as_ref().and_then(|release| {
-            ReleaseTask::all(release).into_iter().find(|task| {
+            release.tasks.iter().find(|task| {
                 task.component == *self.component
                     && task.name == PREVIEW_TASK
                     && task.stage.is_none()

@@ -10,7 +10,6 @@ use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Standing;
 use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::model::{self, Drift, Model};
 use windlass_operations::backup::coverage::{self, BackupShortfall};
 use windlass_operations::console::Console as _;

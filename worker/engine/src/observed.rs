@@ -8,8 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
-use windlass_model::release::{ReleaseComponent, ReleaseMeta};
-use windlass_model::stored::{Extensible as _, NotUnderstood};
+use windlass_model::release::{NewerFormat, ReleaseComponent, ReleaseMeta};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeState {
@@ -41,6 +40,9 @@ pub struct NodeState {
     pub addresses: HeldAddresses,
     #[serde(skip)]
     pub components: BTreeMap<ComponentName, ComponentState>,
+    /// The rolling task that is under way in the cluster, as `COMPONENT.TASK`.
+    #[serde(skip)]
+    pub rolling_task: Option<String>,
 }
 
 /// What a node keeps and says of a component between rolls.
@@ -225,7 +227,7 @@ pub enum NodeObservation {
 #[error("{}{node} cannot be used: {why}", Self::OPENING)]
 pub struct UnusableRelease {
     node: NodeName,
-    why: NotUnderstood,
+    why: NewerFormat,
 }
 
 impl UnusableRelease {
@@ -233,13 +235,13 @@ impl UnusableRelease {
 
     pub fn of(state: &NodeState) -> Option<Self> {
         let release = state.current.as_ref()?;
-        let why = release.understood().err()?;
+        let why = release.format.check().err()?;
         let node = release.node.clone();
         Some(Self { node, why })
     }
 
-    /// The refusal of the first such node. `NodeObservation` is released and holds only text, so
-    /// this type both writes and recognises it.
+    /// The refusal of the first such node. `NodeObservation` holds only text, so this type
+    /// both writes and recognises it.
     pub fn among(observed: &Observed) -> Option<&str> {
         observed.nodes.values().find_map(|seen| match seen {
             NodeObservation::Refused(why) if why.starts_with(Self::OPENING) => Some(why.as_str()),
@@ -272,6 +274,11 @@ impl Observed {
             NodeObservation::State(state) => Some(state),
             NodeObservation::Unreachable(_) | NodeObservation::Refused(_) => None,
         }
+    }
+
+    pub fn rolling_task(&self) -> Option<&str> {
+        self.states()
+            .find_map(|state| state.rolling_task.as_deref())
     }
 
     pub fn highest_fence(&self) -> u64 {

@@ -1,6 +1,9 @@
 //! Gates: conditions probed before or after a node's turn. Here they are fully resolved (addresses,
 //! names, expectations), so that a probe decides nothing.
 
+mod instance;
+mod watch;
+
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
@@ -12,11 +15,16 @@ use crate::ids::{ComponentName, NodeName};
 use crate::reason::ProbeFailure;
 pub use crate::reason::{NO_ANSWER, NO_ROUTE, REFUSED, UNREACHABLE};
 
+pub use instance::{HealthRequest, InstanceProbe};
+pub(crate) use watch::WRAPPER;
+pub use watch::{ApplicationOutput, ValueOutput, ValueUnit, WatchOptions};
+
 /// For how many days a certificate must be valid if no gate says otherwise; fewer for one with a
 /// short lifetime.
 pub const USUAL_DAYS: u32 = 7;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
 pub struct Gate {
     /// Unique and stable within the release: "haproxy: https://blog.example.org/ on vps1".
     pub label: String,
@@ -32,6 +40,9 @@ pub struct Gate {
     pub needs: Vec<NodeName>,
     /// Also probed before the node's turn begins (a condition of the cluster that must hold first).
     pub before: bool,
+    /// Only an entry of `watch` whose probe is a command has any.
+    #[serde(skip)]
+    pub watch: WatchOptions,
 }
 
 impl Gate {
@@ -112,14 +123,50 @@ pub enum Probe {
     },
     /// A command on the node succeeds.
     Command { run: String, timeout: u32 },
+    // These three are stored only within a gate: see `Gate::stored_probe`.
+    /// This node makes the connections of a probe for which `is_network` holds.
+    #[serde(skip)]
+    From { node: NodeName, probe: Box<Self> },
+    /// The worker can log in to this node over a new connection. Only in plans.
+    #[serde(skip)]
+    Login { node: NodeName },
+    /// The gate's node sends a request to one instance of a site. Only in plans.
+    #[serde(skip)]
+    Instance(InstanceProbe),
 }
 
 impl Probe {
     /// Whether it asks a service for clients, and not the machine itself.
     pub fn is_of_service(&self) -> bool {
+        self.is_network() && !self.is_closed_port()
+    }
+
+    /// Whether the worker makes its connections.
+    pub fn is_network(&self) -> bool {
         match self {
-            Self::Http(_) | Self::Tls { .. } | Self::Tcp { .. } | Self::Dns { .. } => true,
-            Self::Closed { .. } | Self::Command { .. } => false,
+            Self::Http(_)
+            | Self::Tls { .. }
+            | Self::Tcp { .. }
+            | Self::Closed { .. }
+            | Self::Dns { .. } => true,
+            Self::Command { .. } | Self::From { .. } | Self::Login { .. } | Self::Instance(_) => {
+                false
+            }
+        }
+    }
+
+    pub fn is_closed_port(&self) -> bool {
+        match self {
+            Self::From { probe, .. } => probe.is_closed_port(),
+            other => matches!(other, Self::Closed { .. }),
+        }
+    }
+
+    /// The node that the gate's `from` names.
+    pub fn origin(&self) -> Option<&NodeName> {
+        match self {
+            Self::From { node, .. } => Some(node),
+            _ => None,
         }
     }
 
@@ -127,30 +174,10 @@ impl Probe {
     pub fn text(&self) -> String {
         let lines = match self {
             Self::Command { run, .. } => return run.clone(),
-            Self::Http(http) => {
-                let mut lines = vec![
-                    ("url", format!("{:?}", http.url)),
-                    ("connect", http.connect.to_string()),
-                    ("status", format!("{:?}", http.status)),
-                    ("body", format!("{:?}", http.body)),
-                    ("verify", http.verify.to_string()),
-                ];
-                // Without `to_https`, which lasts only until the certificate is there.
-                let leeway = &http.leeway;
-                lines.extend(leeway.below.map(|own| ("status below", own.to_string())));
-                lines.extend(
-                    leeway
-                        .location
-                        .as_ref()
-                        .map(|own| ("location", format!("{own:?}"))),
-                );
-                lines.extend(
-                    leeway
-                        .may_be_down
-                        .then(|| ("may be down", true.to_string())),
-                );
-                lines
-            }
+            Self::From { probe, .. } => return probe.text(),
+            Self::Login { node } => vec![("login", node.to_string())],
+            Self::Instance(instance) => vec![("curl", instance.curl_arguments())],
+            Self::Http(http) => http.lines(),
             Self::Tls { connect, name, .. } => {
                 vec![("tls", connect.to_string()), ("name", format!("{name:?}"))]
             }
@@ -218,6 +245,32 @@ pub struct HttpLeeway {
 const MISDIRECTED: u16 = 421;
 
 impl HttpProbe {
+    /// Its part of `Probe::text`.
+    fn lines(&self) -> Vec<(&'static str, String)> {
+        let mut lines = vec![
+            ("url", format!("{:?}", self.url)),
+            ("connect", self.connect.to_string()),
+            ("status", format!("{:?}", self.status)),
+            ("body", format!("{:?}", self.body)),
+            ("verify", self.verify.to_string()),
+        ];
+        // Without `to_https`, which lasts only until the certificate is there.
+        let leeway = &self.leeway;
+        lines.extend(leeway.below.map(|own| ("status below", own.to_string())));
+        lines.extend(
+            leeway
+                .location
+                .as_ref()
+                .map(|own| ("location", format!("{own:?}"))),
+        );
+        lines.extend(
+            leeway
+                .may_be_down
+                .then(|| ("may be down", true.to_string())),
+        );
+        lines
+    }
+
     /// Whether it is the answer that is wanted. Its body is still to be looked at.
     pub fn is_wanted(&self, status: u16, location: Option<&str>) -> bool {
         let wanted = self.leeway.location.as_deref();

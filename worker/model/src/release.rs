@@ -2,11 +2,16 @@
 //! its components do when they change, and how to probe that they work, because a node may have to
 //! go back to it long after the repository moved on.
 
+mod application_files;
+mod application_roll;
+mod format;
 mod members;
 mod offers;
 mod part;
 mod remarks;
 mod review;
+mod rolled_files;
+mod script;
 mod spelling;
 mod steps;
 mod takeover;
@@ -23,13 +28,17 @@ use crate::collect::CollectMap as _;
 use crate::finding::Finding;
 use crate::gate::{Gate, Sources};
 use crate::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
-use crate::stored::{ScriptView, deserialize_sources, serialize_sources};
 
+pub use application_files::{ApplicationFiles, OfferedFiles};
+pub use application_roll::ApplicationRoll;
+pub use format::{FormatVersion, NewerFormat};
 pub use members::{Members, STATE_SECONDS};
 pub use offers::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
 pub use part::Part;
 pub use remarks::{Remarks, ShownThing};
 pub use review::{Reviewable, Reviewed};
+pub use rolled_files::{EarlierFiles, RolledFiles, area_of};
+pub use script::{Directives, Script};
 pub use steps::ReleaseStep;
 pub use takeover::Questions;
 pub use task::{ReleaseTask, TASK_RECORDS, TIMERS_COMPONENT, TaskStage};
@@ -68,7 +77,8 @@ pub struct Command {
     pub component: ComponentName,
     /// "reload haproxy".
     pub label: String,
-    pub run: String,
+    #[schemars(with = "String")]
+    pub run: Script,
     /// Seconds until it is killed and counts as failed.
     pub timeout: u32,
 }
@@ -173,7 +183,7 @@ pub fn empty_component(name: ComponentName) -> ReleaseComponent {
 impl Apply {
     /// `once: first`.
     pub fn is_first(&self) -> bool {
-        self.once && ScriptView::of(&self.command.run).directives.first
+        self.once && self.command.run.directives.first
     }
 }
 
@@ -194,6 +204,34 @@ impl ReleaseComponent {
 }
 
 impl ReleaseMeta {
+    /// A release that holds nothing.
+    pub fn empty(cluster: ClusterName, node: NodeName) -> Self {
+        Self {
+            cluster,
+            node,
+            digest: Digest::of(b""),
+            commit: String::new(),
+            files: BTreeMap::new(),
+            components: Vec::new(),
+            gates: Vec::new(),
+            sources: BTreeMap::new(),
+            format: FormatVersion::default(),
+            tasks: Vec::new(),
+            application_files: ApplicationFiles::default(),
+            request_counter: None,
+            rolled_files: None,
+            application_roll: None,
+        }
+    }
+
+    /// The digests have the tasks after the owner's components, and before the one that installs
+    /// their timers.
+    pub(crate) fn components_around_tasks(&self) -> (&[ReleaseComponent], &[ReleaseComponent]) {
+        let is_owners = |component: &&ReleaseComponent| component.name.as_str() != TIMERS_COMPONENT;
+        let owners = self.components.iter().take_while(is_owners);
+        self.components.split_at(owners.count())
+    }
+
     pub fn component(&self, name: &ComponentName) -> Option<&ReleaseComponent> {
         self.components.iter().find(|own| own.name == *name)
     }
@@ -236,6 +274,7 @@ impl ReleaseMeta {
 
 /// Everything of a release but the contents; stored on the node as `release.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
 pub struct ReleaseMeta {
     pub cluster: ClusterName,
     pub node: NodeName,
@@ -247,9 +286,31 @@ pub struct ReleaseMeta {
     pub components: Vec<ReleaseComponent>,
     pub gates: Vec<Gate>,
     /// Content digest of every repository file that was an input (not part of the digest).
-    #[serde(serialize_with = "serialize_sources")]
-    #[serde(deserialize_with = "deserialize_sources")]
     pub sources: BTreeMap<String, Digest>,
+    // `stored::release` stores the skipped fields within others.
+    #[serde(skip)]
+    pub format: FormatVersion,
+    /// The tasks of all its components.
+    #[serde(skip)]
+    pub tasks: Vec<ReleaseTask>,
+    #[serde(skip)]
+    pub application_files: ApplicationFiles,
+    #[serde(skip)]
+    pub request_counter: Option<RequestCounter>,
+    /// Set if anything of its commit was left out.
+    #[serde(skip)]
+    pub rolled_files: Option<RolledFiles>,
+    /// Set if an application roll has staged it.
+    #[serde(skip)]
+    pub application_roll: Option<ApplicationRoll>,
+}
+
+/// An edge's entry of `offers.request_counters`. Its release has it, so that the worker counts
+/// requests only with a command that the node has.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestCounter {
+    /// The path of a program.
+    pub command: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

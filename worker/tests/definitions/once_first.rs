@@ -183,7 +183,7 @@ fn a_new_site_is_judged_after_the_deferred_step_of_its_own_node() {
     let (held, machines) = (Held::of(&target), machines(&target));
     let look = ComponentLook::new(&name, (&machines, &held.observed), None, NOW);
     let mut step = look.deferred(&node, &JobKind::Apply).unwrap();
-    let words = turn.forward.iter().flat_map(|it| it.run.split(' '));
+    let words = turn.forward.iter().flat_map(|it| it.run.body.split(' '));
     let noted = words.filter(|word| word.parse::<Digest>().is_ok());
     step.restore(&String::from_iter(
         noted.map(|it| format!("awaited {it}\n")),
@@ -247,7 +247,7 @@ fn judge(repository: &Repository, mark: &str) -> (Vec<String>, String) {
     step.restore(mark);
     let root = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(root.path().join("components/shop")).unwrap();
-    let script = step.conclusion(false).commands.remove(0).run + &step.read_mark();
+    let script = step.conclusion(false).commands.remove(0).run.body + &step.read_mark();
     let output = std::process::Command::new("sh")
         .args(["-euc", &script])
         .env("WINDLASS_ROOT", root.path())

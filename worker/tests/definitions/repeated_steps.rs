@@ -48,12 +48,13 @@ fn each_item_has_its_unit_and_action() {
             "{{ as written }}: /etc/hub",
         ]
     );
-    let first = &component.apply[0].command.run;
+    let first = &component.apply[0].command.run.body;
     assert!(first.contains("systemctl restart -- link@vps1") && first.contains("ping 192.0.2.11"));
     assert!(
         component.apply[2]
             .command
             .run
+            .body
             .contains("systemctl reload -- hub@home")
     );
     assert_eq!(component.remove.len(), 6);

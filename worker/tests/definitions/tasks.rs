@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
+use windlass_model::gate::Probe;
 use windlass_model::ids::NodeName;
-use windlass_model::release::{ReleaseMeta, ReleaseTask};
-use windlass_model::stored::{ProbeView, WatchView};
+use windlass_model::release::ReleaseMeta;
 use windlass_render::component::ArgumentError;
 use windlass_render::component::{bind_arguments, task_usage};
 use windlass_report::report::applications::{ApplicationState, ApplicationTable};
@@ -86,7 +86,7 @@ fn mistakes_are_reported_at_their_line() {
 fn arguments_are_bound_by_position_or_name_in_their_normal_form() {
     let keys = "tasks:\n  logs:\n    run: x\n    args:\n      stack: { type: text, required: true }\n      \
                 service: text\n      age: { type: duration, unit: s, default: 1m }";
-    let mut tasks = ReleaseTask::all(&release(keys, "vps1")).into_iter();
+    let mut tasks = release(keys, "vps1").tasks.into_iter();
     let task = tasks.find(|task| task.name.as_str() == "logs").unwrap();
     assert_eq!(
         task_usage(task),
@@ -116,7 +116,7 @@ fn only_declared_tasks_are_verbatim_and_a_review_shows_it() {
         ("verbatim: true", true),
         ("terminal: true", true),
     ] {
-        let mut tasks = ReleaseTask::all(&release(&keys(more), "vps1")).into_iter();
+        let mut tasks = release(&keys(more), "vps1").tasks.into_iter();
         let task = tasks.find(|task| task.id() == "mine.a").unwrap();
         assert_eq!(task.is_verbatim(), expected, "{more}");
     }
@@ -168,8 +168,8 @@ fn probed(command: &str) -> ApplicationState {
     );
     let release = release(&keys, "vps1");
     let gate = &release.component(&"mine".parse().unwrap()).unwrap().watch[0];
-    assert_eq!(WatchView::of(gate).application.unwrap(), "shop");
-    let ProbeView::Command { run, .. } = ProbeView::of(&gate.probe) else {
+    assert_eq!(gate.watch.application.as_deref(), Some("shop"));
+    let Probe::Command { run, .. } = &gate.probe else {
         panic!("no command");
     };
     let script = format!("exec 2>&1\n{run}");

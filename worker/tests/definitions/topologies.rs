@@ -174,10 +174,7 @@ impl Machines<'_> {
     fn passes(&self, node: &NodeName, gate: &Gate) -> bool {
         match &gate.probe {
             Probe::Http(_) => self.serves(node),
-            Probe::Command { run, .. } => {
-                let (_, rest) = run.split_once("--connect-to '::").unwrap();
-                self.connects(node, rest.split('\'').next().unwrap().parse().unwrap())
-            }
+            Probe::Instance(instance) => self.connects(node, instance.address),
             _ => true,
         }
     }
@@ -229,6 +226,7 @@ pub(crate) fn holding(release: &Release, now: Timestamp) -> NodeObservation {
         failed: Vec::new(),
         addresses: HeldAddresses::default(),
         components: BTreeMap::new(),
+        rolling_task: None,
     }))
 }
 

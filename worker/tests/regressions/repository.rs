@@ -214,6 +214,7 @@ fn running(release: &Release, model: &Model) -> NodeObservation {
         rolled_back: Vec::new(),
         components: BTreeMap::new(),
         failed: Vec::new(),
+        rolling_task: None,
         addresses: HeldAddresses {
             all: held.collect(),
             ..HeldAddresses::default()

@@ -85,6 +85,7 @@ impl NodeReader for Nodes {
             components: BTreeMap::new(),
             failed: Vec::new(),
             addresses: HeldAddresses::default(),
+            rolling_task: None,
         })
     }
 

@@ -92,7 +92,7 @@ impl CheckInput {
             digest: Digest::of(b""),
             files,
             packages: component.packages.clone(),
-            run: check.command.run.clone(),
+            run: check.command.run.to_string(),
             scripts: check.scripts.clone(),
         };
         candidate.digest = candidate.digest_with(check, release);

@@ -35,8 +35,6 @@ fn release(node: &str, packages: &[&str], checks: Vec<Check>, files: &[(&str, &s
     }
     Release {
         meta: ReleaseMeta {
-            cluster: "example".parse().unwrap(),
-            node: node.parse().unwrap(),
             digest: Digest::of(node.as_bytes()),
             commit: "c".to_owned(),
             files: metas,
@@ -54,8 +52,7 @@ fn release(node: &str, packages: &[&str], checks: Vec<Check>, files: &[(&str, &s
                 needs: Vec::new(),
                 watch: Vec::new(),
             }],
-            gates: Vec::new(),
-            sources: BTreeMap::new(),
+            ..ReleaseMeta::empty("example".parse().unwrap(), node.parse().unwrap())
         },
         contents,
     }
@@ -66,7 +63,7 @@ fn check(run: &str) -> Check {
         command: Command {
             component: "thing".parse().unwrap(),
             label: "the check".to_owned(),
-            run: run.to_owned(),
+            run: run.into(),
             timeout: 60,
         },
         fail_on: None,

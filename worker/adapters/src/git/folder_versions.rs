@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use windlass_engine::releases::EarlierFiles;
+use windlass_model::release::EarlierFiles;
 
 use super::mirror::{Mirror, find};
 use super::{GitError, cache_files, libgit2};

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use git2::{Commit, Oid, Repository, Sort};
-use windlass_engine::releases::{BranchHistory, RENEWAL_TRAILER, area_of, stack_of};
+use windlass_engine::releases::{BranchHistory, RENEWAL_TRAILER, stack_of};
+use windlass_model::release::area_of;
 use windlass_model::snapshot::Snapshot;
 
 use super::mirror::{BranchMove, Mirror};

@@ -9,8 +9,8 @@ use backon::{ExponentialBuilder, Retryable as _};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
-use windlass_engine::releases::RolledFiles;
 use windlass_model::ids::is_full_commit;
+use windlass_model::release::RolledFiles;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::built_in::BuiltInUpdate;
 

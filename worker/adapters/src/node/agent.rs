@@ -375,7 +375,8 @@ impl NodeWriter for Nodes {
         node: &NodeName,
         of: &ReleaseComponent,
     ) -> Result<StateReply, NodeError> {
-        let state = of.members.as_ref().map_or("", |own| &own.state);
+        let state = of.members.as_ref().map(|own| own.state.to_string());
+        let state = state.unwrap_or_default();
         let mut arguments = vec![of.name.as_str()];
         arguments.extend(of.units.iter().map(String::as_str));
         let answer = self.read(node, "state", &arguments, state.as_bytes());

@@ -8,9 +8,9 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use windlass_engine::members::Job;
-use windlass_engine::plan::{ApplicationRoll, Turn};
+use windlass_engine::plan::Turn;
 use windlass_model::ids::NodePath;
-use windlass_model::release::{Questions, Release};
+use windlass_model::release::{ApplicationRoll, Questions, Release};
 
 use super::manifest;
 use crate::secrets::registry;
@@ -39,12 +39,17 @@ pub(super) fn pack(release: &Release, turn: &Turn) -> io::Result<Vec<u8>> {
     for (kind, commands) in manifest::steps(turn) {
         for (number, command) in commands.iter().enumerate() {
             let name = format!("script/{kind}-{number}");
-            add(&mut tar, &name, command.run.as_bytes(), 0o600)?;
+            add(&mut tar, &name, command.run.to_string().as_bytes(), 0o600)?;
         }
     }
     for (number, check) in ApplicationRoll::node_checks(&release.meta) {
         let name = format!("script/check-{number}");
-        add(&mut tar, &name, check.command.run.as_bytes(), 0o600)?;
+        add(
+            &mut tar,
+            &name,
+            check.command.run.to_string().as_bytes(),
+            0o600,
+        )?;
         for (script, text) in &check.scripts {
             add(
                 &mut tar,
@@ -80,7 +85,12 @@ pub(super) fn pack_questions(questions: &Questions) -> io::Result<Vec<u8>> {
     for (number, question) in questions.commands.iter().enumerate() {
         let (limit, name) = (question.command.timeout.max(1), format!("script/{number}"));
         lines.push_str(&format!("{number}\t{limit}\n"));
-        add(&mut tar, &name, question.command.run.as_bytes(), 0o600)?;
+        add(
+            &mut tar,
+            &name,
+            question.command.run.to_string().as_bytes(),
+            0o600,
+        )?;
         let given = format!("{name}.in");
         add(&mut tar, &given, question.given.as_bytes(), 0o600)?;
         for (script, text) in &question.scripts {
@@ -116,7 +126,7 @@ pub(super) fn pack_job(job: &Job, input: &[u8]) -> io::Result<Vec<u8>> {
         add(
             &mut tar,
             &format!("script/{number}"),
-            command.run.as_bytes(),
+            command.run.to_string().as_bytes(),
             0o600,
         )?;
     }

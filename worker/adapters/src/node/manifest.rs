@@ -5,8 +5,8 @@
 use std::fmt::Write as _;
 
 use windlass_engine::members::Job;
-use windlass_engine::plan::{ApplicationRoll, ChangeKind, Turn};
-use windlass_model::release::{Command, Release};
+use windlass_engine::plan::{ChangeKind, Turn};
+use windlass_model::release::{ApplicationRoll, Command, Release};
 
 use super::units;
 

@@ -5,7 +5,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::reason::{CommandEnd, NotYet};
-use windlass_model::stored::ScriptView;
+use windlass_model::release::Script;
 
 use crate::ports::NodeError;
 
@@ -85,7 +85,7 @@ impl AgentResponse {
 
     /// What the failed step's `finding` finds in its output, which the agent has scrubbed.
     fn finding(&self) -> Option<String> {
-        let directives = ScriptView::of(&text_of(self.one("directives")?)?).directives;
+        let directives = Script::from(text_of(self.one("directives")?)?).directives;
         let message = directives.finding_in(&self.log().join("\n"))?;
         Some(message.chars().take(LONGEST_FINDING).collect())
     }

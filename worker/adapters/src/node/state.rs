@@ -9,7 +9,6 @@ use windlass_engine::observed::{
     Attempt, ComponentState, DriftKind, DueMark, Found, HeldAddresses, InPlace, NodeState,
     StateReply,
 };
-use windlass_engine::stored::set_rolling_task;
 use windlass_model::ids::{ComponentName, Digest};
 use windlass_model::release::{Questions, ReleaseMeta};
 
@@ -47,14 +46,12 @@ pub(super) fn parse(
         rolled_back: digests(answer, "rolled-back")?,
         failed: digests(answer, "failed")?,
         components: components(answer),
+        rolling_task: answer.one("rolling-task").map(str::to_owned),
         addresses: HeldAddresses {
             all: addresses(answer, "address"),
             outbound: addresses(answer, "outbound"),
         },
     };
-    if let Some(task) = answer.one("rolling-task") {
-        set_rolling_task(&mut state, task);
-    }
     for values in answer.all("drift") {
         let [path, kind] = values else {
             return Err(format!("a line `drift` is malformed: {values:?}"));

@@ -50,7 +50,7 @@ pub(super) fn lines(release: &Release, turn: &Turn) -> String {
     let commands = [&turn.forward, &turn.backward, &turn.drain, &turn.undrain];
     for command in commands.into_iter().flatten() {
         let named = units.entry(&command.component).or_default();
-        named.extend(named_in(&command.run));
+        named.extend(named_in(&command.run.body));
     }
     for component in &release.meta.components {
         if let Some(named) = units.get_mut(&component.name) {
@@ -77,7 +77,7 @@ pub(super) fn lines(release: &Release, turn: &Turn) -> String {
             let all = units.get(&command.component).cloned();
             ("joins", all.unwrap_or_default())
         } else {
-            ("stays", named_in(&command.run).collect())
+            ("stays", named_in(&command.run.body).collect())
         };
         if !named.is_empty() {
             let names: Vec<String> = named.into_iter().collect();

@@ -69,10 +69,13 @@ pub enum PublicThing {
         /// "blog.example.org/admin", "port 25/tcp".
         of: String,
     },
+    /// A preview's JSON has these in a list of their own.
+    #[schemars(skip)]
+    Shown(ShownChange),
 }
 
 /// Something that a component shows, such as an application's version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct ShownChange {
     /// "stack shop".
     pub what: String,
@@ -81,7 +84,9 @@ pub struct ShownChange {
     pub detail: String,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum ShownChangeKind {
     Removed,
@@ -89,7 +94,36 @@ pub enum ShownChangeKind {
     Added,
 }
 
+impl PublicChange {
+    pub fn shown(&self) -> Option<&ShownChange> {
+        match &self.what {
+            PublicThing::Shown(shown) => Some(shown),
+            _ => None,
+        }
+    }
+}
+
+impl From<ShownChange> for PublicChange {
+    fn from(shown: ShownChange) -> Self {
+        Self {
+            added: shown.change != ShownChangeKind::Removed,
+            what: PublicThing::Shown(shown),
+            nodes: Vec::new(),
+            at: None,
+            extent: Extent::default(),
+        }
+    }
+}
+
 impl ShownChange {
+    pub fn among(changes: &[PublicChange]) -> Vec<Self> {
+        changes
+            .iter()
+            .filter_map(PublicChange::shown)
+            .cloned()
+            .collect()
+    }
+
     /// "stack shop 1.4.1 → 1.4.2"
     pub fn text(&self) -> String {
         let text = format!("{} {}", self.what, self.detail);

@@ -4,18 +4,17 @@ use windlass_model::model::Model;
 use windlass_model::release::{Remarks, ShownThing};
 
 use super::change::{PublicChange, ShownChange, ShownChangeKind};
-use crate::stored::EffectsView;
 
 /// To be added to the result of `between`.
 pub fn shown_between(base: &Remarks, result: &Remarks) -> Vec<PublicChange> {
-    let mut changes = EffectsView::default();
+    let mut changes = Vec::new();
     let mut add = |what: &String, change, detail| {
         let what = what.clone();
-        changes.shows.push(ShownChange {
+        changes.push(PublicChange::from(ShownChange {
             what,
             change,
             detail,
-        });
+        }));
     };
     for (what, old) in &base.shows {
         if !result.shows.contains_key(what) {
@@ -37,7 +36,7 @@ pub fn shown_between(base: &Remarks, result: &Remarks) -> Vec<PublicChange> {
             Some(_) => {}
         }
     }
-    changes.stored()
+    changes
 }
 
 pub(super) fn closed_between(base: &Model, result: &Model) -> Vec<PublicChange> {
@@ -54,11 +53,7 @@ pub(super) fn closed_between(base: &Model, result: &Model) -> Vec<PublicChange> 
             detail: detail.to_owned(),
         })
     });
-    let changes = EffectsView {
-        shows: shows.collect(),
-        ..EffectsView::default()
-    };
-    changes.stored()
+    shows.map(PublicChange::from).collect()
 }
 
 fn values(thing: &ShownThing) -> Option<String> {

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use windlass_model::ids::ComponentName;
-use windlass_model::stored::{Directives, ScriptView};
+use windlass_model::release::Directives;
 
 use super::answer::AnswerWord;
 use super::job::JobKind;
@@ -45,14 +45,13 @@ impl ComponentLook<'_> {
     /// release that has the component opts in. Recovery from an outage runs alone.
     pub(super) fn may_overlap(&self, kind: &JobKind) -> bool {
         let is_empty = self.table.saying(AnswerWord::None).count() == self.table.answers.len();
-        let allows = |directives: Directives| match kind {
+        let allows = |directives: &Directives| match kind {
             JobKind::Join | JobKind::Invite(_) | JobKind::Forget(_) => directives.parallel,
             JobKind::Bootstrap => directives.parallel_bootstrap && is_empty,
             _ => false,
         };
         let mut members = self.heard.values().filter_map(Heard::members).peekable();
-        members.peek().is_some()
-            && members.all(|members| allows(ScriptView::of(&members.state).directives))
+        members.peek().is_some() && members.all(|members| allows(&members.state.directives))
     }
 
     /// Directly or through others, as far as the releases record it.
@@ -107,10 +106,8 @@ pub(super) mod tests {
         index.needs = vec![proxy.name.clone()];
         let mut components = vec![member("cache"), member("db"), proxy, index];
         for members in components.iter_mut().filter_map(|it| it.members.as_mut()) {
-            let mut script = ScriptView::of(&members.state);
-            script.directives.parallel = true;
-            script.directives.parallel_bootstrap = parallel_bootstrap;
-            members.state = script.stored();
+            members.state.directives.parallel = true;
+            members.state.directives.parallel_bootstrap = parallel_bootstrap;
         }
         components.push(member("serial"));
         let release = fixtures::release("a", "c", &[], components, vec![]);

@@ -281,13 +281,13 @@ impl<'a> DeferredStep<'a> {
         let note = Command {
             component: self.job.component.clone(),
             label: "check the gates".to_owned(),
-            run: format!("printf '%s\\n' {HAS_RUN} {excused} {COUNTED}{counted} >{file}\n"),
+            run: format!("printf '%s\\n' {HAS_RUN} {excused} {COUNTED}{counted} >{file}\n").into(),
             timeout: STATE_SECONDS,
         };
         let command = if passed {
             (self.mark == DueMark::Apply && !self.awaited.is_empty()).then(|| Command {
                 label: "note that the sites answer".to_owned(),
-                run: format!("rm -f {}\n", shell::awaited_gates_file(&note.component)),
+                run: format!("rm -f {}\n", shell::awaited_gates_file(&note.component)).into(),
                 ..note.clone()
             })
         } else {

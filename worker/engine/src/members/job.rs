@@ -92,7 +92,7 @@ impl Job {
         self.commands = vec![Command {
             component: self.component.clone(),
             label: "no invitation was received".to_owned(),
-            run: "exit 1".to_owned(),
+            run: "exit 1".into(),
             timeout: 1,
         }];
         self

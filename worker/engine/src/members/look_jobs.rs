@@ -2,7 +2,6 @@
 
 use windlass_model::ids::{Digest, NodeName};
 use windlass_model::release::{Apply, Command, ReleaseComponent};
-use windlass_model::stored::ScriptView;
 
 use super::job::{Job, JobKind};
 use super::look::{ComponentLook, Heard};
@@ -50,7 +49,7 @@ impl ComponentLook<'_> {
         let mut job = self.bare(node, kind.clone())?;
         let marks = self.marks_for_dependants(heard, &kind);
         let said = heard.reply().and_then(|own| own.said.clone().ok());
-        job.expects = members.map(|own| own.state.clone()).zip(said);
+        job.expects = members.map(|own| own.state.to_string()).zip(said);
         match kind {
             JobKind::Bootstrap => {
                 let own = members.map(|own| own.bootstrap.clone());
@@ -106,8 +105,7 @@ impl ComponentLook<'_> {
     /// They take effect only once the node is in.
     fn marks_for_dependants(&self, heard: &Heard<'_>, kind: &JobKind) -> Vec<Command> {
         let members = heard.members();
-        let reapplies =
-            members.is_some_and(|members| ScriptView::of(&members.state).directives.reapply);
+        let reapplies = members.is_some_and(|members| members.state.directives.reapply);
         if !reapplies || !matches!(kind, JobKind::Bootstrap | JobKind::Join) {
             return Vec::new();
         }

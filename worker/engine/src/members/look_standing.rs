@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
-use windlass_model::stored::{ProbeView, WatchView};
 
 use super::answer::AnswerWord;
 use super::job::JobKind;
@@ -19,14 +18,14 @@ impl<'a> ComponentLook<'a> {
         let asked = self.heard.iter().filter(|(node, own)| {
             (own.members().is_none() || self.is_in(node)) && !own.state.is_changing()
         });
-        let can_ask = |node: NodeName| {
-            let heard = self.heard.get(&node);
+        let can_ask = |node: &NodeName| {
+            let heard = self.heard.get(node);
             heard.is_some_and(|it| it.state.current.is_some() && !it.state.is_changing())
         };
         let held = asked.filter_map(|(node, own)| Some((*node, own.held?)));
         held.flat_map(|(node, held)| held.watch.iter().map(move |gate| (node, gate)))
-            .filter(|(_, gate)| ProbeView::of(&gate.probe).origin().is_none_or(can_ask))
-            .filter(|(_, gate)| !WatchView::of(gate).options.quiet)
+            .filter(|(_, gate)| gate.probe.origin().is_none_or(can_ask))
+            .filter(|(_, gate)| !gate.watch.quiet)
             .collect()
     }
 

@@ -4,14 +4,12 @@ use jiff::SignedDuration;
 use windlass_model::gate::Gate;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::{Apply, ReleaseComponent};
-use windlass_model::stored::WatchView;
 
 use super::answer::AnswerWord;
 use super::job::JobKind;
 use super::look::{ComponentLook, Heard};
 use super::table::{Decision, MemberStep, Table, Verb, Wait};
 use crate::observed::{DueMark, NodeState, StateReply};
-use crate::stored::RollingTaskView as _;
 
 /// An old copy of the note must not have a person's word carried out a second time.
 const WORD_LASTS: SignedDuration = SignedDuration::from_hours(1);
@@ -153,7 +151,7 @@ impl<'a> ComponentLook<'a> {
                 && (held.members.is_none() || self.is_in(node))
                 && !heard.state.is_changing()
                 // The step would be blamed for the gates of a node in its turn.
-                && heard.state.rolling_task().is_none()
+                && heard.state.rolling_task.is_none()
                 && !waits_for_earlier(heard.state, held, |other| is_in(other, node));
             if is_ready && heard.is_due(DueMark::Apply) {
                 let step = is_whole.then(|| (node.clone(), JobKind::Apply));
@@ -227,7 +225,7 @@ impl<'a> ComponentLook<'a> {
                     .is_some_and(|it| it.after.contains(&mesh.name))
             })
             .flat_map(|mesh| &mesh.watch)
-            .filter(|gate| WatchView::of(gate).options.link && self.machines.may_probe(node, gate))
+            .filter(|gate| gate.watch.link && self.machines.may_probe(node, gate))
             .filter(|gate| gate.needs.iter().any(|peer| self.is_in(peer)))
             .collect()
     }

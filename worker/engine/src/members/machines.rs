@@ -7,7 +7,6 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::{DnsExpect, Gate, Probe};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
-use windlass_model::stored::ProbeView;
 
 /// The machines of a repository, as a look needs them.
 #[derive(Debug, Clone, Default)]
@@ -55,12 +54,12 @@ impl Machines {
     /// Whether a gate asks what a rendered one can: its own node, and a zone's primary. A gate that was
     /// read from a node could otherwise send the worker anywhere in its network.
     pub fn may_probe(&self, node: &NodeName, gate: &Gate) -> bool {
-        match ProbeView::of(&gate.probe) {
-            ProbeView::Network(probe) => self.asks_only(node, probe),
-            ProbeView::Command { .. } | ProbeView::Instance(_) => true,
+        match &gate.probe {
+            Probe::Command { .. } | Probe::Instance(_) => true,
             // A node may ask itself at an address before NAT.
-            ProbeView::From { node: from, probe } => from == *node || self.asks_only(node, &probe),
-            ProbeView::Login { .. } => false,
+            Probe::From { node: from, probe } => from == node || self.asks_only(node, probe),
+            Probe::Login { .. } => false,
+            network => self.asks_only(node, network),
         }
     }
 

@@ -1,10 +1,9 @@
 //! The shell texts that Windlass puts around a component's own: is a member in, and what is left for
 //! the next look.
 
-use windlass_model::gate::{Gate, GateScope};
+use windlass_model::gate::{Gate, GateScope, Probe, WatchOptions};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
-use windlass_model::release::{Command, Members, STATE_SECONDS};
-use windlass_model::stored::{Directives, ProbeView, ScriptView};
+use windlass_model::release::{Command, Directives, Members, STATE_SECONDS, Script};
 use windlass_render::render::shell_quote;
 
 use crate::observed::DueMark;
@@ -17,7 +16,7 @@ const NOT_IN: &str = r#"echo "the node is not an active member (state: ${said:-u
 
 /// Defines `says`, which prints the machine's answer, or nothing for silence.
 pub(super) fn says(members: &Members) -> String {
-    let state = shell_quote(&members.state);
+    let state = shell_quote(&members.state.to_string());
     format!(
         "says() {{ all=$(timeout -k 2 {STATE_SECONDS} sh -eu -c {state} </dev/null) && printf '%s\\n' \"$all\" | tail -n 1 || true; }}\n"
     )
@@ -29,16 +28,16 @@ pub fn is_in(component: &ComponentName, members: &Members, node: &NodeName) -> G
     Gate {
         label: format!("{component}: membership on {node}"),
         component: component.clone(),
-        probe: ProbeView::Command {
-            run: &(says(members) + &ask),
+        probe: Probe::Command {
+            run: says(members) + &ask,
             timeout: STATE_SECONDS + 5,
-        }
-        .stored(),
+        },
         hold: 0,
         deadline: None,
         scope: GateScope::Node,
         needs: Vec::new(),
         before: true,
+        watch: WatchOptions::default(),
     }
 }
 
@@ -59,7 +58,7 @@ done
     Command {
         component: component.clone(),
         label: format!("wait until {component} is up"),
-        run: says(members) + &wait,
+        run: (says(members) + &wait).into(),
         timeout: members.deadline,
     }
 }
@@ -89,7 +88,7 @@ pub(crate) fn await_gates(component: &ComponentName, labels: &[&str]) -> Command
         run: format!(
             "mkdir -p {folder}\nprintf '%s\\n' {} >>{file}\nsort -u -o {file} {file}\nsync {file}\n",
             digests.join(" ")
-        ),
+        ).into(),
         timeout: STATE_SECONDS,
     }
 }
@@ -102,18 +101,20 @@ fn mark(component: &ComponentName, due: DueMark) -> String {
 /// Whether these commands leave the component's actions for a later look.
 pub(crate) fn defers(commands: &[Command], component: &ComponentName) -> bool {
     let mark = mark(component, DueMark::Apply);
-    commands.iter().any(|command| command.run == mark)
+    commands.iter().any(|command| command.run.body == mark)
 }
 
 /// Removes the marks that these commands may leave for the component, if there are any.
 pub(crate) fn unmark(commands: &[Command], component: &ComponentName) -> Option<Command> {
     let folder = mark_folder(component);
-    let marks = commands.iter().any(|command| command.run.contains(&folder));
+    let marks = commands
+        .iter()
+        .any(|command| command.run.body.contains(&folder));
     let [apply, once] = [DueMark::Apply, DueMark::Once].map(|due| mark_file(component, due));
     marks.then(|| Command {
         component: component.clone(),
         label: format!("cancel the deferred actions of {component}"),
-        run: format!("rm -f {apply} {once} {}\n", awaited_gates_file(component)),
+        run: format!("rm -f {apply} {once} {}\n", awaited_gates_file(component)).into(),
         timeout: STATE_SECONDS,
     })
 }
@@ -123,7 +124,7 @@ pub fn later(component: &ComponentName, due: DueMark, label: String) -> Command 
     Command {
         component: component.clone(),
         label,
-        run: mark(component, due),
+        run: mark(component, due).into(),
         timeout: STATE_SECONDS,
     }
 }
@@ -131,18 +132,18 @@ pub fn later(component: &ComponentName, due: DueMark, label: String) -> Command 
 /// A `once` as a turn runs it: "not yet" is no failure, and leaves a mark.
 pub fn once(command: &Command) -> Command {
     let (run, mark) = (
-        shell_quote(&command.run),
+        shell_quote(&command.run.to_string()),
         mark(&command.component, DueMark::Once),
     );
     let directives = Directives {
         first: false,
-        ..ScriptView::of(&command.run).directives
+        ..command.run.directives.clone()
     };
-    let body = &format!(
+    let body = format!(
         "code=0\nsh -eu -c {run} || code=$?\n[ \"$code\" = {NOT_YET} ] || exit \"$code\"\n{mark}"
     );
     Command {
-        run: ScriptView { directives, body }.stored(),
+        run: Script { directives, body },
         ..command.clone()
     }
 }
@@ -154,20 +155,20 @@ pub fn undo_or_later(command: &Command) -> Command {
     let on_exit = shell_quote(&format!(
         "if [ $? = {NOT_YET} ] && [ -e \"$WINDLASS_WAIT\" ]; then\n{mark}exit 0\nfi"
     ));
-    let ScriptView { directives, body } = ScriptView::of(&command.run);
-    let body = &format!("trap {on_exit} EXIT\n(\n{body}\n)\n");
+    let Script { directives, body } = command.run.clone();
+    let body = format!("trap {on_exit} EXIT\n(\n{body}\n)\n");
     Command {
-        run: ScriptView { directives, body }.stored(),
+        run: Script { directives, body },
         ..command.clone()
     }
 }
 
 /// A `once` that leaves a mark after any failure.
 pub(crate) fn once_or_later(command: &Command) -> Command {
-    let run = shell_quote(&command.run);
+    let run = shell_quote(&command.run.to_string());
     let mark = mark(&command.component, DueMark::Once);
     Command {
-        run: format!("if sh -eu -c {run}; then exit 0; fi\n{mark}"),
+        run: format!("if sh -eu -c {run}; then exit 0; fi\n{mark}").into(),
         ..command.clone()
     }
 }

@@ -129,7 +129,7 @@ fn trial(test: &Test<'_>, mut release: Release, wanted: &At<String>) -> Option<S
         command: Command {
             component: component.name.clone(),
             label: "state".to_owned(),
-            run,
+            run: run.into(),
             timeout: STATE_SECONDS + 5,
         },
         fail_on: None,

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use windlass_model::ids::ComponentName;
 use windlass_model::release::{Apply, Command, ReleaseComponent, ReleaseMeta};
-use windlass_model::stored::ScriptView;
 
 use super::FileChange;
 
@@ -47,8 +46,7 @@ pub(super) fn actions(
         .chain(actions.forward.iter().map(|command| &command.component))
         .collect();
     let busy: BTreeSet<ComponentName> = busy.into_iter().cloned().collect();
-    let is_due =
-        |it: &&Command| busy.contains(&it.component) || ScriptView::of(&it.run).directives.always;
+    let is_due = |it: &&Command| busy.contains(&it.component) || it.run.directives.always;
     for before in old.iter().rev() {
         if find(new, &before.name).is_some() {
             actions

@@ -5,11 +5,11 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 use windlass_model::collect::CollectMap as _;
+use windlass_model::gate::HealthRequest;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::names::Label;
 use windlass_model::model::traffic::TrafficPolicy;
 use windlass_model::model::{Model, Node, Site, held_address, peer_address};
-use windlass_model::stored::HealthRequest;
 use windlass_render::component::Components;
 
 /// The variable in which an edge's component says where its node's own instances listen.

@@ -6,7 +6,6 @@ use windlass_model::model::cluster::SoakTurns;
 use windlass_model::release::{Release, ReleaseComponent};
 use windlass_model::yaml::At;
 
-use super::PostponedSoaks;
 use super::fixtures::{PlanFixture, bundle, component, member, node, path, release, state};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
@@ -34,7 +33,7 @@ fn empty_machines_have_one_wave_in_which_all_soak() {
     let mut fixture = empty(&[]);
     assert_eq!(waves(&fixture), "abc");
     fixture.policy.soak_turns = SoakTurns::Canary;
-    let postponed = PostponedSoaks::of(&fixture.plan());
+    let postponed = fixture.plan().postponed_soaks;
     assert!(postponed.nodes.is_empty());
 }
 

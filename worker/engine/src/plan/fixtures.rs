@@ -5,13 +5,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use windlass_model::gate::{Gate, GateScope, Probe};
+use windlass_model::gate::{Gate, GateScope, Probe, WatchOptions};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_model::model::Policy;
 use windlass_model::model::scalars::Percent;
 use windlass_model::release::{
     Apply, Bundle, Command, FileMeta, Members, Release, ReleaseComponent, ReleaseMeta,
 };
+use windlass_model::stored::release_digest;
 
 use super::{Adopt, Input, Inventory, Outline, Plan, PlanningContext, RollbackCount, make_with};
 use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed, StateReply};
@@ -32,7 +33,7 @@ fn command(component: &ComponentName, label: &str) -> Command {
     Command {
         component: component.clone(),
         label: label.to_owned(),
-        run: format!("do {label}"),
+        run: format!("do {label}").into(),
         timeout: 30,
     }
 }
@@ -65,7 +66,7 @@ pub fn component(name: &str, when: &[&str]) -> ReleaseComponent {
 /// The same with `members`.
 pub fn member(name: &str) -> ReleaseComponent {
     let members = Members {
-        state: "ask".to_owned(),
+        state: "ask".into(),
         address: String::new(),
         bootstrap: Vec::new(),
         invite: None,
@@ -106,6 +107,7 @@ pub fn gate(label: &str, component: &str) -> Gate {
         scope: GateScope::Node,
         needs: Vec::new(),
         before: false,
+        watch: WatchOptions::default(),
     }
 }
 
@@ -136,20 +138,16 @@ pub fn release(
         metas.insert(path(at), meta);
         contents.insert(path(at), Arc::from(content.as_bytes()));
     }
-    let digest = Release::digest_of(&metas, &components);
-    Release {
-        meta: ReleaseMeta {
-            cluster: cluster(),
-            node: node(name),
-            digest,
-            commit: commit.to_owned(),
-            files: metas,
-            components,
-            gates,
-            sources,
-        },
-        contents,
-    }
+    let mut meta = ReleaseMeta {
+        commit: commit.to_owned(),
+        files: metas,
+        components,
+        gates,
+        sources,
+        ..ReleaseMeta::empty(cluster(), node(name))
+    };
+    meta.digest = release_digest(&meta, &meta.files);
+    Release { meta, contents }
 }
 
 pub fn bundle(commit: &str, releases: Vec<Release>) -> Bundle {
@@ -173,6 +171,7 @@ pub fn state(current: Option<&Release>) -> NodeState {
         rolled_back: Vec::new(),
         components: BTreeMap::new(),
         failed: Vec::new(),
+        rolling_task: None,
     }
 }
 

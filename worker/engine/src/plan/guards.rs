@@ -11,7 +11,6 @@ use windlass_model::model::Unreachable;
 use super::input::Input;
 use super::{departing_nodes, held_addresses, renaming};
 use crate::observed::{Attempt, AttemptPhase, NodeObservation, NodeState};
-use crate::stored::RollingTaskView as _;
 
 /// By how many seconds the clocks of worker and node may differ. Time services keep to
 /// milliseconds.

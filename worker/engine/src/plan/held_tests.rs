@@ -52,7 +52,7 @@ fn every_part_of_a_combination_counts_and_nothing_else() {
     assert!(differs(|world| of_b(world).gates[0].hold += 1));
     assert!(differs(|world| {
         let apply = &mut of_b(world).components[0].apply[0];
-        apply.command.run.push_str(" now");
+        apply.command.run.body.push_str(" now");
     }));
     assert!(differs(|world| {
         world.policy.healthy_deadline = At::nowhere(Seconds::new(7));

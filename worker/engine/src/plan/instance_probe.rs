@@ -3,9 +3,8 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use windlass_model::gate::ProbeResult;
+use windlass_model::gate::{InstanceProbe, ProbeResult};
 use windlass_model::reason::ProbeFailure;
-use windlass_model::stored::InstanceProbe;
 
 use crate::probe::{ProbeError, verdict};
 
@@ -80,8 +79,8 @@ fn response(status: u16, exit_code: Option<u16>) -> Result<u16, ProbeError> {
 
 #[cfg(test)]
 mod tests {
+    use windlass_model::gate::HealthRequest;
     use windlass_model::model::definitions::Scheme;
-    use windlass_model::stored::HealthRequest;
 
     use super::*;
 

@@ -10,7 +10,6 @@ use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::SkipReason;
 use windlass_model::release::{Command, ReleaseComponent};
-use windlass_model::stored::{ProbeView, ScriptView};
 
 use super::input::Input;
 use super::{Skipped, Turn};
@@ -313,8 +312,8 @@ impl<'a> System<'a> {
         };
         turn.gates.retain(|gate| {
             // The node that probes a gate need not be a member.
-            let origin = ProbeView::of(&gate.probe).origin();
-            let is_ready = |other: &NodeName| self.is_in(other) || origin.as_ref() == Some(other);
+            let origin = gate.probe.origin();
+            let is_ready = |other: &NodeName| self.is_in(other) || origin == Some(other);
             !self.is(&gate.component) || gate.needs.iter().all(is_ready)
         });
         if !self.is_in(&node) {
@@ -380,7 +379,7 @@ pub(super) fn defer(turn: &mut Turn, name: &ComponentName, is_new: bool, label: 
 }
 
 fn undrained(turn: &mut Turn, name: &ComponentName) {
-    let stays = |it: &Command| it.component != *name || ScriptView::of(&it.run).directives.always;
+    let stays = |it: &Command| it.component != *name || it.run.directives.always;
     turn.drain.retain(stays);
     turn.undrain.retain(stays);
 }

@@ -1,9 +1,9 @@
 //! Turns of components with `members`, and actions with `once`.
 
 use windlass_model::codes::plan::{FOREIGN, MEMBER_REMOVED, MEMBERS_LEAVE};
+use windlass_model::gate::Probe;
 use windlass_model::model::Wave;
 use windlass_model::release::{Apply, Command, Release, ReleaseComponent};
-use windlass_model::stored::ProbeView;
 use windlass_model::yaml::At;
 
 use super::fixtures::{PlanFixture, bundle, component, gate, member, node, release, says, state};
@@ -91,11 +91,10 @@ fn a_members_gate_may_be_probed_from_a_node_that_is_no_member() {
     let mut remote = gate("from c", "db");
     let (origin, probe) = (node("c"), remote.probe);
     remote.needs = vec![origin.clone()];
-    remote.probe = ProbeView::From {
+    remote.probe = Probe::From {
         node: origin,
-        probe,
-    }
-    .stored();
+        probe: Box::new(probe),
+    };
     let mut releases = NAMES.map(|name| with(name, "old", vec![member("db")]));
     releases[0] = with("a", "old", vec![member("db"), component("app", &[])]);
     releases[0].meta.gates.push(remote.clone());
@@ -135,7 +134,8 @@ fn a_rollback_leaves_nothing_due_of_a_new_component() {
     let plan = fixture([None, Some("out"), None], components).plan();
     let unmarked = |name: &str| {
         let backward = turn(&plan, name).backward.iter();
-        let removals = backward.filter(|it| it.run.starts_with("rm ") && it.run.contains("/due-"));
+        let removals =
+            backward.filter(|it| it.run.body.starts_with("rm ") && it.run.body.contains("/due-"));
         Vec::from_iter(removals.map(|it| it.component.as_str()))
     };
     assert_eq!(unmarked("a"), ["db", "app"]);

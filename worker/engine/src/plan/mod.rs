@@ -47,6 +47,7 @@ pub mod site_rules;
 mod soaks;
 mod stray_names;
 mod takeover;
+mod traffic_gate;
 mod value;
 pub(crate) mod var_lists;
 mod waves;
@@ -60,7 +61,6 @@ mod tests;
 #[cfg(test)]
 mod turn_tests;
 
-pub use application_roll::ApplicationRoll;
 pub use changes::BY_HAND;
 pub use context::PlanningContext;
 pub use held_addresses::ExpectedAddress;
@@ -73,6 +73,6 @@ pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back, taken_back_by_majority};
-pub(crate) use soaks::PostponedSoaks;
-pub use value::{ChangeKind, FileChange, KnownGates, Plan, Skipped, Timing, Turn};
+pub use traffic_gate::{GatedSite, TrafficGate};
+pub use value::{ChangeKind, FileChange, KnownGates, Plan, PostponedSoaks, Skipped, Timing, Turn};
 pub use windlass_model::model::{OnFailure, OnNewerCommit};

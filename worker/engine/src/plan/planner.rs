@@ -9,8 +9,7 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::gate::{Gate, GateScope, Sources};
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::model::{Drift, Policy};
-use windlass_model::release::{Release, ReleaseMeta};
-use windlass_model::stored::Extensible as _;
+use windlass_model::release::{FormatVersion, Release, ReleaseMeta};
 
 use super::actions::{Actions, BadGlob, actions};
 use super::changes::changes;
@@ -19,9 +18,9 @@ use super::input::Input;
 use super::members::System;
 use super::shared_ports::shared_ports;
 use super::{
-    FileChange, KnownGates, Plan, Skipped, Timing, Turn, application_roll, cluster_wide,
-    departing_nodes, guards, limits, member_gates, members, quarantine, remote_gates, retry,
-    site_gates, soaks, takeover,
+    FileChange, KnownGates, Plan, PostponedSoaks, Skipped, Timing, Turn, application_roll,
+    cluster_wide, departing_nodes, guards, limits, member_gates, members, quarantine, remote_gates,
+    retry, site_gates, soaks, takeover,
 };
 use crate::members::shell;
 use crate::observed::{DriftKind, NodeObservation, NodeState};
@@ -48,11 +47,6 @@ pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
         soaks::fit(input, context, &systems, &mut plan);
         unmark_new_components(input, &mut plan);
         plan.sources.append(&mut sources(input, &plan));
-        let held = input.observed.states().flat_map(|state| &state.current);
-        let targets = input.bundle.releases.values().map(|release| &release.meta);
-        for release in held.chain(targets) {
-            plan.inherit_requirements(release);
-        }
     }
     plan
 }
@@ -74,10 +68,7 @@ fn unmark_new_components(input: &Input<'_>, plan: &mut Plan) {
 /// The plan with the gates that the releases have themselves.
 fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_>]) -> Plan {
     let outline = input.outline;
-    let mut findings = guards::cluster(input);
-    findings.extend(limits::limits(input));
-    findings.extend(shared_ports(input.base, &input.outline.inventory));
-    findings.extend(takeover::findings(input));
+    let mut findings = cluster_findings(input);
     let mut turns = BTreeMap::new();
     let mut unchanged = BTreeMap::new();
     let mut skipped = Vec::new();
@@ -128,7 +119,21 @@ fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_
         on_failure: outline.policy.on_failure,
         on_newer_commit: outline.policy.on_newer_commit,
         fence: next_generation(input.observed.highest_fence()),
+        format: FormatVersion::default(),
+        branch_head: None,
+        application_roll: None,
+        postponed_soaks: PostponedSoaks::default(),
+        traffic_gate: None,
+        baseline: None,
     }
+}
+
+fn cluster_findings(input: &Input<'_>) -> Findings {
+    let mut findings = guards::cluster(input);
+    findings.extend(limits::limits(input));
+    findings.extend(shared_ports(input.base, &input.outline.inventory));
+    findings.extend(takeover::findings(input));
+    findings
 }
 
 /// Unchanged nodes that still have the cluster's old name. The others get the new one with their

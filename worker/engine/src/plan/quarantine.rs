@@ -51,7 +51,8 @@ pub(super) fn combination(input: &Input<'_>, context: &PlanningContext) -> Diges
     }
     for (node, release) in &input.bundle.releases {
         let meta = &release.meta;
-        parts.push(json(&(node, meta.digest, &meta.components, &meta.gates)));
+        let components = meta.stored_components();
+        parts.push(json(&(node, meta.digest, components, &meta.gates)));
     }
     Digest::of_parts(parts.iter().map(Vec::as_slice))
 }

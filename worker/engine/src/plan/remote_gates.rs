@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 
 use windlass_model::codes::plan::NOT_PROBED;
 use windlass_model::finding::Finding;
-use windlass_model::gate::{Gate, GateScope};
+use windlass_model::gate::{Gate, GateScope, Probe, WatchOptions};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::stored::ProbeView;
 
 use super::input::Input;
 use super::value::Plan;
@@ -50,12 +49,13 @@ fn login(turn_of: &NodeName, node: &NodeName, deadline: u32) -> Gate {
     Gate {
         label: format!("{component}: {node} stays reachable on {turn_of}"),
         component,
-        probe: ProbeView::Login { node: node.clone() }.stored(),
+        probe: Probe::Login { node: node.clone() },
         hold: 0,
         deadline: Some(deadline),
         scope: GateScope::Node,
         needs: Vec::new(),
         before: false,
+        watch: WatchOptions::default(),
     }
 }
 
@@ -64,7 +64,7 @@ fn not_probed(plan: &Plan) -> Vec<Finding> {
     let mut by_skipped: BTreeMap<&NodeName, Vec<&Gate>> = BTreeMap::new();
     for gate in gates.chain(plan.unchanged.values().flatten()) {
         if let Some(skipped) = gate.needs.iter().find(|node| plan.skips(node))
-            && ProbeView::of(&gate.probe).origin().is_some()
+            && gate.probe.origin().is_some()
         {
             by_skipped.entry(skipped).or_default().push(gate);
         }

@@ -9,11 +9,10 @@ use std::net::SocketAddr;
 
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
-use windlass_model::gate::{Gate, GateScope, Probe, Source, SourceKind};
+use windlass_model::gate::{Gate, GateScope, Probe, Source, SourceKind, WatchOptions};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::OnNewerCommit;
 use windlass_model::release::Protocol;
-use windlass_model::stored::ProbeView;
 use windlass_render::gates::url;
 
 use super::context::{PlanningContext, SiteCheck};
@@ -310,8 +309,8 @@ impl<'a> SiteGates<'a> {
                 {
                     let address = SocketAddr::new(*ip, site.port);
                     let name = format!("site {} at {address}", site.name);
-                    let probe = ProbeView::Instance(check.request.to(address));
-                    let gate = gate(component, &name, node, probe.stored());
+                    let probe = Probe::Instance(check.request.to(address));
+                    let gate = gate(component, &name, node, probe);
                     let is_known = self.is_known(site, node)
                         && !self.context.changes_probe(site.name, node, node);
                     add(plan, node, gate, site, is_known);
@@ -344,8 +343,8 @@ impl<'a> SiteGates<'a> {
                 {
                     let address = SocketAddr::new(*ip, *port);
                     let name = format!("site {} of {node} at {address}", site.name);
-                    let probe = ProbeView::Instance(check.request.to(address));
-                    let mut gate = gate(component, &name, edge, probe.stored());
+                    let probe = Probe::Instance(check.request.to(address));
+                    let mut gate = gate(component, &name, edge, probe);
                     gate.needs.push(node.clone());
                     add(plan, edge, gate, site, is_known);
                 }
@@ -364,6 +363,7 @@ pub(super) fn gate(component: &ComponentName, name: &str, node: &NodeName, probe
         scope: GateScope::Node,
         needs: Vec::new(),
         before: false,
+        watch: WatchOptions::default(),
     }
 }
 
@@ -387,13 +387,7 @@ impl Turn {
         self.gates
             .iter()
             .filter(move |gate| changed.contains(&gate.component))
-            .filter(|gate| match ProbeView::of(&gate.probe) {
-                ProbeView::Network(probe) => matches!(probe, Probe::Http(_)),
-                ProbeView::From { .. } => true,
-                ProbeView::Command { .. } | ProbeView::Login { .. } | ProbeView::Instance(_) => {
-                    false
-                }
-            })
+            .filter(|gate| matches!(gate.probe, Probe::Http(_) | Probe::From { .. }))
             .flat_map(|gate| &gate.needs)
             .filter(|node| plan.turns.contains_key(*node))
     }

@@ -3,36 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::cluster::SoakTurns;
-use windlass_model::stored::{Extensible as _, Extension};
 
 use super::context::PlanningContext;
 use super::input::Input;
 use super::members::System;
-use super::{Plan, Turn};
-
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct PostponedSoaks {
-    /// Their own turns do not wait.
-    pub(crate) nodes: BTreeSet<NodeName>,
-    /// The wave in which they soak instead.
-    pub(crate) until: Vec<NodeName>,
-}
-
-impl Extension for PostponedSoaks {
-    const NAME: &'static str = "postponed-soaks";
-    const VERSION: u32 = 1;
-    /// A worker that does not know it soaks in each of its turns.
-    const REQUIRED: bool = false;
-}
-
-impl PostponedSoaks {
-    pub(crate) fn of(plan: &Plan) -> Self {
-        plan.extension().ok().flatten().unwrap_or_default()
-    }
-}
+use super::{Plan, PostponedSoaks, Turn};
 
 /// What one turn can try out for later ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,8 +29,7 @@ pub(super) fn fit(
     }
     let postponed = postponed(plan, |turn| risks_quorum(context, systems, turn));
     if !postponed.nodes.is_empty() {
-        // If it cannot be stored, every turn soaks.
-        let _ = plan.set_extension(&postponed);
+        plan.postponed_soaks = postponed;
     }
 }
 
@@ -152,7 +128,7 @@ mod tests {
     }
 
     fn soaking(plan: &Plan) -> String {
-        let postponed = PostponedSoaks::of(plan).nodes;
+        let postponed = &plan.postponed_soaks.nodes;
         let soaking = plan.turns.keys().filter(|node| !postponed.contains(*node));
         soaking.map(NodeName::as_str).collect()
     }

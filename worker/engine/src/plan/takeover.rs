@@ -237,7 +237,7 @@ mod tests {
             command: Command {
                 component: "web".parse().unwrap(),
                 label: "what web serves".to_owned(),
-                run: "look".to_owned(),
+                run: "look".into(),
                 timeout: 30,
             },
             scripts: BTreeMap::new(),
@@ -359,7 +359,7 @@ mod tests {
             command: Command {
                 component: "web".parse().unwrap(),
                 label: when.concat(),
-                run: "look".to_owned(),
+                run: "look".into(),
                 timeout: 30,
             },
             scripts: BTreeMap::new(),

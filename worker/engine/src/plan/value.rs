@@ -9,10 +9,12 @@ use windlass_model::finding::Findings;
 use windlass_model::gate::{Gate, Sources};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_model::model::{OnFailure, OnNewerCommit};
-use windlass_model::release::{Command, Reviewed};
-use windlass_model::stored::{deserialize_sources, serialize_sources};
+use windlass_model::release::{ApplicationRoll, Command, FormatVersion, Reviewed};
+
+use super::traffic_gate::TrafficGate;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
 pub struct Plan {
     pub cluster: ClusterName,
     pub commit: String,
@@ -30,8 +32,6 @@ pub struct Plan {
     pub known: KnownGates,
     /// What the gates of the turns follow from: a failed one leads there.
     #[serde(default, skip_serializing_if = "Sources::is_empty")]
-    #[serde(serialize_with = "serialize_sources")]
-    #[serde(deserialize_with = "deserialize_sources")]
     pub sources: Sources,
     /// Unchanged nodes that still have the cluster's old name, and are told the new one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -49,9 +49,37 @@ pub struct Plan {
     pub on_newer_commit: OnNewerCommit,
     /// The first number of the generation after the highest that any node knows.
     pub fence: u64,
+    // `stored::plan` stores the skipped fields within others.
+    #[serde(skip)]
+    pub format: FormatVersion,
+    /// The branch's newest commit, in a plan for an older one.
+    #[serde(skip)]
+    pub branch_head: Option<String>,
+    #[serde(skip)]
+    pub application_roll: Option<ApplicationRoll>,
+    #[serde(skip)]
+    pub postponed_soaks: PostponedSoaks,
+    #[serde(skip)]
+    pub traffic_gate: Option<TrafficGate>,
+    /// The JSON of a `RollBaseline`. Its type is made from a plan, so a plan cannot name it.
+    #[serde(skip)]
+    pub baseline: Option<String>,
+}
+
+/// The turns that do not wait for `min_healthy_time` under `soak_turns: canary`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PostponedSoaks {
+    pub(crate) nodes: BTreeSet<NodeName>,
+    /// The wave in which they soak instead.
+    pub(crate) until: Vec<NodeName>,
 }
 
 impl Plan {
+    /// The branch's newest commit when the plan was made. Only a later one overtakes the roll.
+    pub fn head(&self) -> &str {
+        self.branch_head.as_deref().unwrap_or(&self.commit)
+    }
+
     /// Returns false for a node that is skipped. `is_known`: it is excused if it fails before the roll.
     pub(super) fn add_gate(&mut self, node: &NodeName, gate: Gate, is_known: bool) -> bool {
         let of_turn = self.turns.get_mut(node).map(|turn| &mut turn.gates);

@@ -3,9 +3,8 @@
 use std::fmt::Display;
 use std::net::SocketAddr;
 
-use windlass_model::gate::{HttpProbe, ProbeResult};
+use windlass_model::gate::{HttpProbe, InstanceProbe, ProbeResult};
 use windlass_model::reason::ProbeFailure;
-use windlass_model::stored::InstanceProbe;
 
 use super::dns::DnsAnswer;
 use super::error::ProbeError;

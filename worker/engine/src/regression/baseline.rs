@@ -11,6 +11,7 @@ use windlass_model::ids::NodeName;
 use super::comparison::{Comparison, SILENCE_LIMIT};
 use super::machine::MachineFacts;
 use super::query::{Behaviour, ProbeAnswer, ProbeQuery};
+use crate::plan::Plan;
 
 /// A roll that is resumed later must not be blamed for what else has happened since.
 const MAX_AGE: SignedDuration = SignedDuration::from_mins(30);
@@ -46,6 +47,14 @@ impl RollBaseline {
             answers: before.answers.into_iter().collect(),
             response_time: None,
         }
+    }
+
+    pub fn of(plan: &Plan) -> Option<Self> {
+        serde_json::from_str(plan.baseline.as_ref()?).ok()
+    }
+
+    pub fn store_in(&self, plan: &mut Plan) {
+        plan.baseline = serde_json::to_string(self).ok();
     }
 
     /// `None` once it is too old.

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
+use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::SitesByHost;
 use windlass_model::release::ReleaseMeta;
-use windlass_model::stored::{ProbeView, WatchView};
 use windlass_render::render::shell_quote;
 
 use super::challenges;
@@ -116,20 +116,19 @@ fn watches(
         .filter(|component| is_affected(&component.name) && !is_clustered(commit, &component.name))
         .flat_map(|component| &component.watch);
     let calls = entries.filter_map(|entry| {
-        let (ProbeView::Command { run, .. }, view) =
-            (ProbeView::of(&entry.probe), WatchView::of(entry))
-        else {
+        let Probe::Command { run, .. } = &entry.probe else {
             return None;
         };
+        let watch = &entry.watch;
         // A value, such as the age of the last backup, follows a change only later.
-        let is_exempt = view.options.quiet
-            || view.options.value.is_some()
-            || view.application.is_some() && restarts_members
-            || view.application.as_deref().is_some_and(is_bystander)
+        let is_exempt = watch.quiet
+            || watch.value.is_some()
+            || watch.application.is_some() && restarts_members
+            || watch.application.as_deref().is_some_and(is_bystander)
             || entry.needs.iter().any(|node| commit.plan.skips(node));
         // The label becomes an entry of `policy.accept`, which is plain YAML.
         let label = entry.subject(&release.node).replace([':', '#'], "");
-        (!is_exempt).then(|| call("watch_entry", [label.as_str(), run]))
+        (!is_exempt).then(|| call("watch_entry", [label.as_str(), run.as_str()]))
     });
     calls.collect()
 }

@@ -25,7 +25,7 @@ use super::names::{self, NameRule};
 use super::ports::{self, PortRule};
 use super::query::{Behaviour, ProbeAnswer, ProbeQuery, TimedQuery};
 use super::sites::{SiteExpectations, SiteRule};
-use crate::plan::{ApplicationRoll, Plan};
+use crate::plan::Plan;
 
 /// Long enough for a lost first packet to be sent again: a port that is taken for closed by mistake
 /// would seem to open later.
@@ -123,7 +123,7 @@ impl Comparison {
             checks: checks::all(&commit, &intents),
             ..Self::default()
         };
-        if ApplicationRoll::of(plan).is_some() {
+        if plan.application_roll.is_some() {
             return Self {
                 application_nodes: intents.into_keys().collect(),
                 ..always

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use windlass_model::encrypted_secrets::FOLDER as SECRETS;
+use windlass_model::release::RolledFiles;
 
-use super::files::{RolledFiles, application_of, is_definition, stack_of};
+use super::files::{application_of, is_definition, stack_of};
 use super::state::AppChange;
 
 /// Of one change. The nodes send their record with every health check.

@@ -1,13 +1,11 @@
 //! Chooses the files of the next roll.
 
 use serde::{Deserialize, Serialize};
-use windlass_model::stored::{Extensible as _, Extension};
+use windlass_model::release::RolledFiles;
 
 use super::backlog::{BranchHistory, ReleaseBacklog};
-use super::files::RolledFiles;
 use super::state::{AppChange, LeftOutReason, ReleaseState};
 use super::trust::is_credible;
-use crate::plan::Plan;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -43,23 +41,6 @@ pub struct RollChoice {
     pub(super) left_out: Vec<AppChange>,
     /// The roll for the work that is left after its success.
     pub(super) next: Option<RollCause>,
-}
-
-/// The branch's newest commit, in a plan for an older one. Only a later commit overtakes that roll.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct BranchHead(pub String);
-
-impl Extension for BranchHead {
-    const NAME: &'static str = "branch-head";
-    const VERSION: u32 = 1;
-    const REQUIRED: bool = false;
-}
-
-impl BranchHead {
-    pub fn of(plan: &Plan) -> String {
-        let stored: Option<Self> = plan.extension().unwrap_or_default();
-        stored.map_or_else(|| plan.commit.clone(), |head| head.0)
-    }
 }
 
 impl RollChoice {

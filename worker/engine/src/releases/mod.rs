@@ -13,8 +13,8 @@ mod state;
 mod trust;
 
 pub use backlog::{BranchHistory, RENEWAL_TRAILER, ReleaseBacklog};
-pub use choice::{BranchHead, RollCause, RollChoice, RollPurpose, choices};
-pub use files::{EarlierFiles, RolledFiles, area_of, stack_of};
+pub use choice::{RollCause, RollChoice, RollPurpose, choices};
+pub use files::stack_of;
 pub use record::{NodeReleases, PlannedTurns, ReleaseRecord, TrialVerdict};
 pub use reports::{ReleaseEvidence, ReportSummary, ReportedResult, failure_index};
 pub use search::{ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason};

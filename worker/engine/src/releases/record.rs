@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::fence::generation;
 use windlass_model::ids::{Digest, NodeName};
+use windlass_model::release::RolledFiles;
 
 use super::choice::{RollCause, RollChoice, RollPurpose};
-use super::files::RolledFiles;
 use super::state::{AppChange, LeftOutReason, ReleaseState};
 use crate::outcome::Outcome;
 use crate::plan::Plan;

@@ -103,12 +103,13 @@ impl ChoiceSearch {
 
 #[cfg(test)]
 mod tests {
+    use windlass_model::release::RolledFiles;
+
     use super::ChoiceFinding::{HasWork, Idle, Invalid, Refused};
     use super::ChoiceVerdict::{GiveUp, PassOver, Refuse, Roll, RollQuietly, StartAgain};
     use super::PassOverReason::{CatchUpRefused, NothingToCatchUp};
     use super::*;
     use crate::releases::RollPurpose::{Alone, CatchUp, Deploy, Upkeep};
-    use crate::releases::RolledFiles;
 
     fn choice(commit: &str, purpose: RollPurpose) -> RollChoice {
         RollChoice {

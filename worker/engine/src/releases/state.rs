@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::Digest;
+use windlass_model::release::RolledFiles;
 
-use super::files::{RolledFiles, application_of, stack_of};
+use super::files::{application_of, stack_of};
 use crate::follower::ReleaseOutcome;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

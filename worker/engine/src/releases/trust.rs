@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use windlass_model::release::RolledFiles;
+
 use super::backlog::BranchHistory;
-use super::files::{RolledFiles, is_definition};
+use super::files::is_definition;
 
 /// Whether these files all come from the commit's own history, and would take fewer than half of
 /// the nodes back to something older. `running` has an entry for each node that answers.

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use windlass_model::gate::Probe;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::{NotYet, RollbackReason, StuckReason};
-use windlass_model::stored::ProbeView;
 
 use super::blame;
 use super::event::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
@@ -14,7 +14,7 @@ use super::next::{forward, must_go_back};
 use super::outage::RollOutage;
 use super::state::{Doubt, IllegalEvent, NodeRoll, RollState, TurnPhase};
 use crate::outcome::RollFailure;
-use crate::plan::{ApplicationRoll, Plan};
+use crate::plan::Plan;
 
 impl RollState {
     pub fn apply(&mut self, plan: &Plan, entry: &JournalEntry) -> Result<(), IllegalEvent> {
@@ -203,7 +203,7 @@ impl RollState {
     /// last node whose turn could have done that has rolled back.
     fn retry_lost_nodes(&mut self, plan: &Plan, back: &NodeName, at: Timestamp) {
         let leads_to = |node: &NodeName, lost: &NodeName| {
-            let login = ProbeView::Login { node: lost.clone() }.stored();
+            let login = Probe::Login { node: lost.clone() };
             let turn = plan.turns.get(node);
             turn.is_some_and(|turn| turn.gates.iter().any(|gate| gate.probe == login))
         };
@@ -396,7 +396,7 @@ impl RollState {
         let lost = self.nodes.iter().filter(|(_, node)| is_lost(node));
         let lost: BTreeSet<NodeName> = lost.map(|(name, _)| name.clone()).collect();
         if let Some(first) = lost.first().cloned()
-            && ApplicationRoll::of(plan).is_some()
+            && plan.application_roll.is_some()
         {
             let message = RollOutage::LostContact(lost).to_string();
             let failure = RollFailure::waiting(&first, &message);
@@ -413,7 +413,7 @@ impl RollState {
         failure.causes = blame::of_turn(plan, name);
         failure.attempts = attempts;
         // The release may have brought the node down, and a retry would bring down the next one.
-        if ApplicationRoll::of(plan).is_some() {
+        if plan.application_roll.is_some() {
             self.failure.take_if(|earlier| earlier.waits());
         }
         self.failure.get_or_insert(failure);
@@ -501,7 +501,7 @@ impl RollState {
 /// reboot or a worker that did not return.
 fn spares_application(plan: &Plan, name: &NodeName, reason: &str) -> bool {
     let mut actions = plan.turns.get(name).into_iter().flat_map(|it| &it.forward);
-    ApplicationRoll::of(plan).is_some()
+    plan.application_roll.is_some()
         && !actions.any(|action| reason.starts_with(&format!("{}:", action.label)))
 }
 

@@ -4,10 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::finding::Location;
-use windlass_model::gate::{Gate, Source, SourceKind, subject};
+use windlass_model::gate::{Gate, Probe, Source, SourceKind, subject};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::ProbeFailure;
-use windlass_model::stored::ProbeView;
 
 use super::event::TurnAction;
 use crate::outcome::{Cause, RollFailure};
@@ -36,12 +35,10 @@ pub(super) fn of_gate(
     if label == Regression::FAILURE {
         return of_turn(plan, turn_of);
     }
-    let is_instance = match gate.map(|gate| ProbeView::of(&gate.probe)) {
-        Some(ProbeView::Login { .. }) => return of_turn(plan, turn_of),
-        Some(ProbeView::Instance(_)) => true,
-        Some(ProbeView::Network(_) | ProbeView::Command { .. } | ProbeView::From { .. }) | None => {
-            false
-        }
+    let is_instance = match gate.map(|gate| &gate.probe) {
+        Some(Probe::Login { .. }) => return of_turn(plan, turn_of),
+        Some(Probe::Instance(_)) => true,
+        _ => false,
     };
     let seen = match ProbeFailure::parse(&failure.message) {
         // An edge would have answered so in its place.
@@ -128,7 +125,7 @@ fn port_of(plan: &Plan, sources: &[Source]) -> Option<u16> {
     plan.turns.values().find_map(|turn| {
         turn.gates.iter().find_map(|gate| {
             let sources = plan.sources.get(gate.subject(&turn.node))?;
-            let ProbeView::Instance(instance) = ProbeView::of(&gate.probe) else {
+            let Probe::Instance(instance) = &gate.probe else {
                 return None;
             };
             sources.contains(line).then_some(instance.address.port())

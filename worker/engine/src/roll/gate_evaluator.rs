@@ -3,9 +3,8 @@
 //! probe can fail by chance, and may time out for longer, because a slow node is not a broken one.
 
 use jiff::Timestamp;
-use windlass_model::gate::ProbeResult;
+use windlass_model::gate::{Probe, ProbeResult};
 use windlass_model::reason::GateFailure;
-use windlass_model::stored::ProbeView;
 
 use super::step::{Hold, HoldPurpose};
 
@@ -65,7 +64,7 @@ pub enum GateVerdict {
 impl GateEvaluator {
     pub fn new(hold: Hold, now: Timestamp) -> Self {
         let gates = hold.gates.iter().map(|watched| Record {
-            is_login: matches!(ProbeView::of(&watched.gate.probe), ProbeView::Login { .. }),
+            is_login: matches!(watched.gate.probe, Probe::Login { .. }),
             ..Record::default()
         });
         let gates = gates.collect();
@@ -96,7 +95,7 @@ impl GateEvaluator {
         if result.ok {
             // A silent port was closed during the whole probe; any other gate may hold only since
             // now.
-            let since = match ProbeView::of(&watched.gate.probe).is_closed_port() {
+            let since = match watched.gate.probe.is_closed_port() {
                 true => began,
                 false => now,
             };
@@ -321,7 +320,7 @@ mod tests {
             hold: 0,
             deadline: 60,
         });
-        login.gates[0].gate.probe = ProbeView::Login { node: node("b") }.stored();
+        login.gates[0].gate.probe = Probe::Login { node: node("b") };
         both.gates.extend(login.gates);
         let mut evaluator = GateEvaluator::new(both, at(0));
         evaluator.note(0, &result(false), at(1), at(1));
@@ -504,11 +503,11 @@ mod tests {
         let closed = Probe::Closed {
             connect: "127.0.0.1:1".parse().unwrap(),
         };
-        let remote = ProbeView::From {
+        let remote = Probe::From {
             node: node("b"),
-            probe: closed.clone(),
+            probe: Box::new(closed.clone()),
         };
-        for probe in [closed, remote.stored()] {
+        for probe in [closed, remote] {
             let mut silent = hold(must);
             silent.gates[0].gate.probe = probe;
             let mut silent = GateEvaluator::new(silent, at(0));

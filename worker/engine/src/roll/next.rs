@@ -8,12 +8,12 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::RollbackReason;
-use windlass_model::stored::ProbeView;
+use windlass_model::release::ApplicationRoll;
 
 use super::event::{RollEvent, TurnAction};
 use super::state::{NodeRoll, RollState, TurnPhase};
 use super::step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds, turn_deadline};
-use crate::plan::{ApplicationRoll, OnFailure, Plan, PostponedSoaks, Turn};
+use crate::plan::{OnFailure, Plan, Turn};
 
 /// For how long a gate of a confirmed node may fail during the other nodes' turns. A service that
 /// restarts now and then must not undo the roll; one that stays down must.
@@ -203,7 +203,7 @@ fn in_doubt(
         has_passed(doubt.since, plan.timing.reconnect_deadline)
     } else {
         let last_heard = doubt.busy_at.unwrap_or(doubt.since);
-        let silence = match ApplicationRoll::of(plan) {
+        let silence = match plan.application_roll {
             // No action of an application interrupts the network, and other releases wait.
             Some(_) => turn_deadline(turn, &plan.timing, true, 0),
             None => deadline(SILENT_ACTION_SECONDS),
@@ -316,11 +316,11 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     let (timing, left) = (&plan.timing, seconds_left(plan, state, now));
     let ready = ready(plan, state);
     let counts = |gate: &Gate| gate.needs.iter().all(|node| ready.contains(node));
-    let postponed = PostponedSoaks::of(plan);
+    let postponed = &plan.postponed_soaks;
     let soaks = act == TurnAction::Soak && !postponed.nodes.contains(&turn.node);
     let at_least = if soaks { timing.min_healthy_time } else { 0 };
-    let application = ApplicationRoll::of(plan);
-    let is_bystander = |gate: &Gate| application.as_ref().is_some_and(|it| it.is_bystander(gate));
+    let application = plan.application_roll.as_ref();
+    let is_bystander = |gate: &Gate| application.is_some_and(|it| it.is_bystander(gate));
     let must = |gate: &Gate| {
         let (hold, deadline) = match act {
             // Its two probes take about the remaining second.
@@ -346,8 +346,7 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
     // Other nodes' commands have passed a moment ago, and a later soak repeats them.
     let skips_commands = act == TurnAction::Soak && !soaks && turn.undrain.is_empty();
     let others = gates_elsewhere(plan, state, turn).filter(|(_, gate)| {
-        let probe = ProbeView::of(&gate.probe);
-        !(skips_commands && matches!(probe, ProbeView::Command { .. } | ProbeView::Instance(_)))
+        !(skips_commands && matches!(gate.probe, Probe::Command { .. } | Probe::Instance(_)))
     });
     let others = others.map(|(name, gate)| {
         let purpose = if is_last_soak && postponed.nodes.contains(name) {
@@ -358,7 +357,7 @@ fn hold(plan: &Plan, state: &RollState, turn: &Turn, act: TurnAction, now: Times
         (name, gate, purpose)
     });
     let gates = own.chain(others);
-    let gates = gates.filter(|(_, gate, _)| !is_left_out(application.as_ref(), gate, turn, act));
+    let gates = gates.filter(|(_, gate, _)| !is_left_out(application, gate, turn, act));
     let gates = gates.filter(|(node, gate, _)| counts(gate) && !state.is_excused(node, gate));
     Hold {
         node: turn.node.clone(),
@@ -392,7 +391,7 @@ fn is_left_out(roll: Option<&ApplicationRoll>, gate: &Gate, turn: &Turn, act: Tu
         // The way from an edge to an instance has just been proven, and the instance's own node
         // keeps probing it.
         Some(_) if act == TurnAction::Soak => {
-            matches!(ProbeView::of(&gate.probe), ProbeView::Instance(_)) && !gate.needs.is_empty()
+            matches!(gate.probe, Probe::Instance(_)) && !gate.needs.is_empty()
         }
         Some(roll) => can_wait(gate, turn, act) && roll.is_bystander(gate),
     }
@@ -400,7 +399,7 @@ fn is_left_out(roll: Option<&ApplicationRoll>, gate: &Gate, turn: &Turn, act: Tu
 
 /// A closed port's probe waits for silence, and the soak has to wait anyway.
 fn is_left_to_soak(gate: &Gate, turn: &Turn, act: TurnAction) -> bool {
-    can_wait(gate, turn, act) && ProbeView::of(&gate.probe).is_closed_port()
+    can_wait(gate, turn, act) && gate.probe.is_closed_port()
 }
 
 /// Whether nothing depends on the gate's result before the soak.
@@ -431,7 +430,7 @@ fn gates_elsewhere<'a>(
         // The turns that could cut a node off have a gate of their own for it.
         gates
             .filter(move |gate| is_confirmed || gate.needs.contains(&turn.node))
-            .filter(|gate| !matches!(ProbeView::of(&gate.probe), ProbeView::Login { .. }))
+            .filter(|gate| !matches!(gate.probe, Probe::Login { .. }))
             .map(move |gate| (name, gate))
     });
     let unchanged = plan.unchanged.iter();
@@ -449,11 +448,10 @@ fn purpose_elsewhere(
 ) -> HoldPurpose {
     let is_changing =
         |node| (TurnPhase::Reached..TurnPhase::Confirmed).contains(&state.place(node));
-    let crosses_nodes = match ProbeView::of(&gate.probe) {
-        ProbeView::Network(probe) => matches!(probe, Probe::Http(_)),
-        ProbeView::From { .. } | ProbeView::Instance(_) => true,
-        ProbeView::Command { .. } | ProbeView::Login { .. } => false,
-    };
+    let crosses_nodes = matches!(
+        gate.probe,
+        Probe::Http(_) | Probe::From { .. } | Probe::Instance(_)
+    );
     let first_probed_in = match is_left_to_soak(gate, turn, TurnAction::Gates) {
         true => TurnAction::Soak,
         false => TurnAction::Gates,

@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use windlass_model::gate::Gate;
+use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::{NotYet, RollbackReason};
-use windlass_model::stored::ProbeView;
+use windlass_model::release::ApplicationRoll;
 
 use super::event::{AttemptStatus, RollEvent, TurnAction};
 use super::state::RollState;
-use crate::plan::{ApplicationRoll, Plan};
+use crate::plan::Plan;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RollOutage {
@@ -64,7 +64,7 @@ pub struct OutageJudge<'a> {
     plan: &'a Plan,
     /// The state when the step began.
     state: &'a RollState,
-    application: Option<ApplicationRoll>,
+    application: Option<&'a ApplicationRoll>,
 }
 
 impl<'a> OutageJudge<'a> {
@@ -72,7 +72,7 @@ impl<'a> OutageJudge<'a> {
         Self {
             plan,
             state,
-            application: ApplicationRoll::of(plan),
+            application: plan.application_roll.as_ref(),
         }
     }
 
@@ -135,7 +135,7 @@ impl<'a> OutageJudge<'a> {
             state.nodes.get(name).is_some_and(|it| it.touched)
                 || failure.node() != Some(name) && wave.is_some_and(|it| it.contains(name))
         };
-        let login = ProbeView::Login { node: node.clone() }.stored();
+        let login = Probe::Login { node: node.clone() };
         let mut changed = plan.turns.values().filter(|turn| is_changed(&turn.node));
         changed.any(|turn| turn.node == *node || turn.gates.iter().any(|it| it.probe == login))
     }
@@ -144,7 +144,7 @@ impl<'a> OutageJudge<'a> {
     /// roll has any, because every other change may break the mesh.
     pub fn mesh_gates(&self, node: &NodeName) -> Vec<&'a Gate> {
         let (plan, state) = (self.plan, self.state);
-        let (Some(application), Some(turn)) = (&self.application, plan.turns.get(node)) else {
+        let (Some(application), Some(turn)) = (self.application, plan.turns.get(node)) else {
             return Vec::new();
         };
         let gates = turn.gates.iter().filter(|gate| {

@@ -12,7 +12,6 @@ use windlass_model::codes::nodes::BLIND;
 use windlass_model::finding::Finding;
 use windlass_model::gate::{Gate, GateScope, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
-use windlass_model::stored::ProbeView;
 
 use super::event::{Failing, RollEvent};
 use super::state::{RollState, TurnPhase};
@@ -62,12 +61,10 @@ impl Survey {
 /// if the node cannot be reached. What nodes ask each other does not concern the worker, and with a
 /// gate for each pair it would outnumber all else.
 fn shows_sight(gate: &Gate) -> bool {
-    match ProbeView::of(&gate.probe) {
-        ProbeView::Network(probe) => !matches!(probe, Probe::Closed { .. }),
-        ProbeView::Command { .. }
-        | ProbeView::From { .. }
-        | ProbeView::Login { .. }
-        | ProbeView::Instance(_) => gate.needs.is_empty(),
+    if gate.probe.is_network() {
+        !gate.probe.is_closed_port()
+    } else {
+        gate.needs.is_empty()
     }
 }
 
@@ -75,14 +72,12 @@ fn shows_sight(gate: &Gate) -> bool {
 /// turn, or a single instance. The roll cannot be expected to repair those.
 fn is_bystander(plan: &Plan, node: &NodeName, gate: &Gate) -> bool {
     let is_unchanged = gate.scope == GateScope::Node && !plan.turns.contains_key(node);
-    is_unchanged || matches!(ProbeView::of(&gate.probe), ProbeView::Instance(_))
+    is_unchanged || matches!(gate.probe, Probe::Instance(_))
 }
 
 /// Such a gate does not count, and its probe would only wait for a timeout.
 fn has_skipped_origin(plan: &Plan, gate: &Gate) -> bool {
-    ProbeView::of(&gate.probe)
-        .origin()
-        .is_some_and(|origin| plan.skips(&origin))
+    gate.probe.origin().is_some_and(|origin| plan.skips(origin))
 }
 
 fn blind(gate: &Gate, seen: &ProbeResult) -> Finding {

@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use windlass_model::fence::generation;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::RollbackReason;
+use windlass_model::release::RolledFiles;
 
 use crate::observed::{AttemptPhase, NodeState, Observed};
-use crate::releases::{NodeReleases, ReleaseRecord, RolledFiles};
+use crate::releases::{NodeReleases, ReleaseRecord};
 
 pub const RECORD_NAME: &str = "windlass-releases";
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use windlass_model::model::names::Label;
+use windlass_model::release::RequestCounter;
 use windlass_model::shell::shell_quote;
-use windlass_render::render::RequestCounter;
 
 use super::loss::CountLoss;
 use super::route::RequestRoute;

@@ -5,51 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::model::regressions::{RegressionId, RegressionKind};
 use windlass_model::model::stack::ServiceKind;
-use windlass_model::model::traffic::TrafficPolicy;
 use windlass_model::model::{Defined, Model, Site};
-use windlass_model::release::Bundle;
-use windlass_model::stored::{Extensible as _, Extension};
-use windlass_render::render::RequestCounter;
+use windlass_model::release::{Bundle, RequestCounter};
 
-use crate::plan::{ChangeKind, FileChange, Plan};
-
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct TrafficGate {
-    pub edges: BTreeMap<NodeName, RequestCounter>,
-    pub sites: BTreeMap<Label, GatedSite>,
-}
-
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct GatedSite {
-    pub policy: TrafficPolicy,
-    pub stack: Option<String>,
-    /// Its stack changes, so a request meets the release at its instance.
-    pub at_instances: bool,
-    /// Its definition changes, so a request meets the release at its edge.
-    pub at_edges: bool,
-    /// Its stack runs a job in the first turn, which may break the former version too.
-    pub migrates: bool,
-    /// Prints the last error in its stack's log.
-    pub error_script: Option<String>,
-}
-
-impl Extension for TrafficGate {
-    const NAME: &'static str = "traffic-gate";
-    const VERSION: u32 = 1;
-    /// A worker that does not know it relies on the other gates.
-    const REQUIRED: bool = false;
-}
+use crate::plan::{ChangeKind, FileChange, GatedSite, Plan, TrafficGate};
 
 impl TrafficGate {
-    pub fn of(plan: &Plan) -> Option<Self> {
-        plan.extension().ok().flatten()
-    }
-
     pub fn new(model: &Model, bundle: &Bundle, plan: &Plan, accepted: &[RegressionId]) -> Self {
         let edges = edges(bundle, plan);
         let turns = plan.turns.values().filter(|turn| turn.base.is_some());
@@ -90,11 +55,8 @@ impl TrafficGate {
         entries.any(|it| it.kind == RegressionKind::RequestsFailing && it.subject == site.as_str())
     }
 
-    pub fn store_in(&self, plan: &mut Plan) {
-        if !self.sites.is_empty() {
-            // If it cannot be stored, the roll relies on its other gates.
-            let _ = plan.set_extension(self);
-        }
+    pub fn store_in(self, plan: &mut Plan) {
+        plan.traffic_gate = (!self.sites.is_empty()).then_some(self);
     }
 }
 
@@ -110,7 +72,7 @@ fn stack_of(file: &str) -> Option<&str> {
 fn edges(bundle: &Bundle, plan: &Plan) -> BTreeMap<NodeName, RequestCounter> {
     let releases = bundle.releases.iter().filter(|(node, _)| !plan.skips(node));
     let edges = releases.filter_map(|(node, release)| {
-        let counter = RequestCounter::of(&release.meta)?;
+        let counter = release.meta.request_counter.clone()?;
         let mut changes = plan.turns.get(node).into_iter().flat_map(|it| &it.changes);
         let is_new =
             changes.any(|it| it.kind == ChangeKind::Create && it.path.as_str() == counter.command);

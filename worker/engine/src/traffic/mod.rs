@@ -22,7 +22,7 @@ mod watch;
 
 pub use counter::{CountQuery, CountedRow, EdgeCount};
 pub use gaps::{CountGap, CountGaps};
-pub use gate::{GatedSite, TrafficGate, is_return, lineage};
+pub use gate::{is_return, lineage};
 pub use loss::CountLoss;
 pub use rise::Rise;
 pub use route::{RequestRoute, RouteScope};

@@ -7,10 +7,9 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 
 use super::counter::{CountQuery, CountedRow, EdgeCount};
-use super::gate::{GatedSite, TrafficGate};
 use super::sums::RouteSums;
 use super::verdict::{FailingRoute, Period, SiteBaseline, SiteEvidence, SiteVerdict};
-use crate::plan::Plan;
+use crate::plan::{GatedSite, Plan, TrafficGate};
 
 /// Seconds between two readings, with and without a suspicion.
 const QUICK: u32 = 3;

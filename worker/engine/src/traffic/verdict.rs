@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use windlass_model::model::names::Label;
 use windlass_model::model::regressions::{RegressionId, RegressionKind};
 
-use super::gate::GatedSite;
 use super::route::{RequestRoute, RouteScope};
 use super::sums::{Regulars, RouteSums, SiteTraffic};
 use super::tally::Tally;
+use crate::plan::GatedSite;
 
 /// Five failures in a row, for a route that never failed. Failures come in bursts, so the odds
 /// overstate the proof, and the usual share is never taken to be below `LEAST_USUAL`.

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Command;
+use super::{Command, Script};
 use crate::ids::ComponentName;
 
 /// After so many seconds without an answer a machine is silent.
@@ -13,7 +13,8 @@ pub const STATE_SECONDS: u32 = 30;
 #[serde(rename = "ReleaseMembers")]
 pub struct Members {
     /// Shell text whose last line says what this machine is.
-    pub state: String,
+    #[schemars(with = "String")]
+    pub state: Script,
     /// By which the system knows this machine; may be empty.
     pub address: String,
     /// Empty: `apply` begins it.

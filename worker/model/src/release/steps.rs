@@ -10,13 +10,14 @@ use super::{
 };
 use crate::gate::{Gate, GateScope, Probe, USUAL_DAYS};
 use crate::ids::{ComponentName, Digest};
-use crate::stored::{ComponentKind, ProbeView};
 
 /// One command, or one gate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReleaseStep {
     pub component: ComponentName,
     pub part: Part,
+    /// A task counts among the steps of `Part::Apply`.
+    pub is_task: bool,
     /// A name alone. Another one changes nothing, so the digest does not cover it.
     pub label: String,
     /// The node runs it; otherwise the worker probes it from outside.
@@ -35,20 +36,19 @@ impl ReleaseStep {
     /// All steps of a release; those of one part of a component in the order in which they are
     /// carried out.
     pub fn all(release: &ReleaseMeta) -> Vec<Self> {
-        let components = release.components.iter().flat_map(Self::of_component);
-        components
-            .chain(release.gates.iter().map(Self::of_gate))
-            .collect()
+        let gates = release.gates.iter().map(Self::of_gate);
+        Self::without_gates(release).chain(gates).collect()
+    }
+
+    fn without_gates(release: &ReleaseMeta) -> impl Iterator<Item = Self> {
+        let (before, after) = release.components_around_tasks();
+        let before = before.iter().flat_map(Self::of_component);
+        before
+            .chain(release.tasks.iter().map(Self::of_task))
+            .chain(after.iter().flat_map(Self::of_component))
     }
 
     fn of_component(component: &ReleaseComponent) -> Vec<Self> {
-        match ComponentKind::of(component) {
-            ComponentKind::Installed(component) => Self::of_installed(component),
-            ComponentKind::Tasks(tasks) => tasks.read().map(Self::of_task).collect(),
-        }
-    }
-
-    fn of_installed(component: &ReleaseComponent) -> Vec<Self> {
         let mut steps: Vec<Self> = component.checks.iter().map(Self::of_check).collect();
         for apply in &component.apply {
             let mut step = Self::of_command(Part::Apply, &apply.command);
@@ -81,8 +81,9 @@ impl ReleaseStep {
         steps
     }
 
-    fn of_task(task: ReleaseTask) -> Self {
-        let mut step = Self::of_command(Part::Apply, &task.command(task.run.clone()));
+    fn of_task(task: &ReleaseTask) -> Self {
+        let mut step = Self::of_command(Part::Apply, &task.command(&task.run));
+        step.is_task = true;
         step.settings.push(("task", task.name.clone()));
         step.settings.extend(task.settings());
         step.settings
@@ -126,9 +127,10 @@ impl ReleaseStep {
         Self {
             component: command.component.clone(),
             part,
+            is_task: false,
             label: command.label.clone(),
             runs: true,
-            text: command.run.clone(),
+            text: command.run.to_string(),
             scripts: BTreeMap::new(),
             settings: vec![("timeout", seconds(command.timeout))],
             varying: Vec::new(),
@@ -164,18 +166,17 @@ impl ReleaseStep {
             ("needs", needs.join(" ")),
             ("before", gate.before.to_string()),
         ];
-        let view = ProbeView::of(&gate.probe);
-        let (probe, runs) = match &view {
-            ProbeView::Network(probe) => (*probe, false),
-            ProbeView::From { node, probe } => {
+        let stored = gate.stored_probe();
+        let probe: &Probe = match &gate.probe {
+            Probe::From { node, probe } => {
                 settings.push(("from", node.to_string()));
-                (probe, false)
+                probe
             }
-            ProbeView::Command { timeout, .. } => {
+            Probe::Command { timeout, .. } => {
                 settings.push(("timeout", seconds(*timeout)));
-                (&gate.probe, true)
+                &stored
             }
-            ProbeView::Login { .. } | ProbeView::Instance(_) => (&gate.probe, true),
+            _ => &stored,
         };
         let mut varying = Vec::new();
         match probe {
@@ -189,8 +190,9 @@ impl ReleaseStep {
         Self {
             component: gate.component.clone(),
             part: Part::Gate,
+            is_task: false,
             label: gate.label.clone(),
-            runs,
+            runs: !probe.is_network(),
             text: probe.text(),
             scripts: BTreeMap::new(),
             settings,
@@ -216,8 +218,7 @@ impl ReleaseStep {
 
     /// Whether `all` gives the same for both, without describing a gate for each site.
     pub fn are_equal(old: &ReleaseMeta, new: &ReleaseMeta) -> bool {
-        let before = old.components.iter().flat_map(Self::of_component);
-        old.gates == new.gates && before.eq(new.components.iter().flat_map(Self::of_component))
+        old.gates == new.gates && Self::without_gates(old).eq(Self::without_gates(new))
     }
 }
 

@@ -54,11 +54,30 @@ pub struct ReleaseTask {
 }
 
 impl ReleaseTask {
-    pub(crate) fn command(&self, run: String) -> Command {
+    /// Begins every task's label.
+    pub const LABEL_PREFIX: &str = "windlass run ";
+
+    /// What a person types to run it.
+    pub fn label(&self) -> String {
+        let stage = match self.stage {
+            None => "",
+            Some(TaskStage::Input) => " (input)",
+            Some(TaskStage::Prepare) => " (prepare)",
+            Some(TaskStage::Plan) => " (plan)",
+        };
+        format!(
+            "{}{} {}{stage}",
+            Self::LABEL_PREFIX,
+            self.component,
+            self.name
+        )
+    }
+
+    pub(crate) fn command(&self, run: &str) -> Command {
         Command {
             component: self.component.clone(),
             label: self.label(),
-            run,
+            run: run.into(),
             timeout: self.timeout.unwrap_or_default(),
         }
     }

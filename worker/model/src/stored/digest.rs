@@ -2,51 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use super::extension::Extensible;
-use super::extension_entry::ExtensionEntry;
-use super::tasks::ComponentKind;
+use super::tasks::is_tasks;
 use crate::ids::{Digest, NodePath};
-use crate::release::{FileMeta, Release, ReleaseComponent, ReleaseMeta};
+use crate::release::{FileMeta, ReleaseMeta};
 
-impl Release {
-    /// What identifies a release: paths, contents, modes, owners, components and packages. Gates,
-    /// checks and provenance may change without a node's turn. What is run between rolls may not,
-    /// because it is read from the node.
-    pub fn digest_of(
-        files: &BTreeMap<NodePath, FileMeta>,
-        components: &[ReleaseComponent],
-    ) -> Digest {
-        digest(files, components, Vec::new())
-    }
-}
-
-/// The digest that the release has with these files. Unlike `Release::digest_of`, it covers the
-/// required extensions.
+/// What identifies the release if it has these files: paths, contents, modes, owners, components
+/// and packages. Gates, checks and provenance may change without a node's turn. What is run between
+/// rolls may not, because it is read from the node.
 pub fn release_digest(release: &ReleaseMeta, files: &BTreeMap<NodePath, FileMeta>) -> Digest {
-    let extensions = ExtensionEntry::required(&release.sources).map(|entry| entry.key());
-    digest(files, &release.components, extensions.collect())
-}
-
-fn digest(
-    files: &BTreeMap<NodePath, FileMeta>,
-    components: &[ReleaseComponent],
-    extensions: Vec<String>,
-) -> Digest {
-    let mut parts = extensions;
+    let mut parts = Vec::new();
     for (path, file) in files {
         parts.push(format!(
             "{path} {} {} {} {}",
             file.digest, file.mode, file.owner, file.component
         ));
     }
-    for component in components {
+    for component in &release.stored_components() {
         let packages = component.packages.join(" ");
         parts.push(format!("{} {packages}", component.name));
-        let runs_between_rolls = match ComponentKind::of(component) {
-            ComponentKind::Installed(component) => component.needs_looks(),
-            ComponentKind::Tasks(_) => true,
-        };
-        if runs_between_rolls {
+        if component.needs_looks() || is_tasks(component) {
             let commands = (
                 &component.apply,
                 &component.drain,
@@ -64,17 +38,4 @@ fn digest(
         }
     }
     Digest::of_parts(parts.iter().map(String::as_bytes))
-}
-
-impl Extensible for ReleaseMeta {
-    type Source = Digest;
-
-    fn extension_map(&self) -> &BTreeMap<String, Digest> {
-        &self.sources
-    }
-
-    fn edit_extension_map(&mut self, edit: impl FnOnce(&mut BTreeMap<String, Digest>)) {
-        edit(&mut self.sources);
-        self.digest = release_digest(self, &self.files);
-    }
 }

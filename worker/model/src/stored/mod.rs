@@ -1,31 +1,20 @@
-//! Data that the released types have no field for, and that is stored as something else. Only this
-//! folder knows those forms; other code matches on the views. Their bytes are part of release
-//! digests and are read by older workers, so they never change. New data is an `Extension`.
+//! How releases, gates and scripts are stored, where that differs from their fields. The bytes are
+//! part of digests, and are read by the agent and by the previous release's workers, so they never
+//! change. See docs/decisions/0014-extensions.md.
+//!
+//! `#[serde(remote = "Self")]` turns a type's derived code into inherent functions, which leave out
+//! the fields marked `skip`. The implementations here call them, and convert those fields.
 
-mod application;
 mod digest;
-mod extension;
-mod extension_entry;
-mod instance_probe;
-mod probe;
-mod remote_probe;
+mod gate;
+mod release;
 mod script;
+mod source_entries;
 mod tasks;
 #[cfg(test)]
-mod view_tests;
+mod tests;
 mod watch;
-mod watch_options;
 
-pub use application::ApplicationOutput;
 pub use digest::release_digest;
-pub use extension::{Extensible, Extension, KnownExtension, NotUnderstood};
-pub use extension_entry::{SourceValue, deserialize_sources, serialize_sources};
-pub use instance_probe::{HealthRequest, InstanceProbe};
-pub use probe::ProbeView;
-pub use script::{Directives, ScriptView};
-pub use tasks::{
-    ComponentKind, ReleaseStepKind, StoredTasks, TASKS_COMPONENT, is_reserved_for_tasks,
-    store_tasks,
-};
-pub use watch::WatchView;
-pub use watch_options::{ValueOutput, ValueUnit, WatchOptions};
+pub use source_entries::SourceEntries;
+pub use tasks::is_reserved_for_tasks;

@@ -1,7 +1,10 @@
-//! Settings that travel as comments in the first lines of a shell text. So they reach the agent with
-//! the script, earlier versions ignore them, and the stored structs need no further fields.
+//! A script's directives are comments in its first lines, so that they reach the agent with it.
 
-use regex::RegexBuilder;
+use std::fmt;
+
+use serde_json::Value;
+
+use crate::release::{Directives, Script};
 
 const PREFIX: &str = "# windlass: ";
 /// The agent reads these two as well.
@@ -12,76 +15,76 @@ const PARALLEL: &str = "parallel";
 const PARALLEL_BOOTSTRAP: &str = "parallel bootstrap";
 const ALWAYS: &str = "always";
 
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Directives {
-    /// Of an action: `once: first`. In a turn, its exit status 75 makes the roll wait.
-    pub first: bool,
-    pub finding: Option<String>,
-    /// Of `members.state`: `members.reapply`.
-    pub reapply: bool,
-    /// Of `members.state`: `members.parallel`.
-    pub parallel: bool,
-    /// Of `members.state`: `members.parallel_bootstrap`.
-    pub parallel_bootstrap: bool,
-    /// Of `drain` and `undrain`: it runs in every turn of the node.
-    pub always: bool,
-}
-
-/// An action, or `members.state`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ScriptView<'a> {
-    pub directives: Directives,
-    pub body: &'a str,
-}
-
-impl<'a> ScriptView<'a> {
-    pub fn of(stored: &'a str) -> Self {
-        let mut directives = Directives::default();
-        let mut body = stored;
-        for line in stored.lines().map_while(|line| line.strip_prefix(PREFIX)) {
-            body = body.split_once('\n').map_or("", |(_, rest)| rest);
-            directives.first |= line == FIRST;
-            directives.reapply |= line == REAPPLY;
-            directives.parallel |= line == PARALLEL;
-            directives.parallel_bootstrap |= line == PARALLEL_BOOTSTRAP;
-            directives.always |= line == ALWAYS;
-            if let Some(quoted) = line.strip_prefix(FINDING) {
-                directives.finding = serde_json::from_str(quoted).ok();
-            }
+impl fmt::Display for Script {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let directives = &self.directives;
+        let finding = directives.finding.as_deref().map(finding_line);
+        let lines = [
+            directives.first.then_some(FIRST),
+            finding.as_deref(),
+            directives.reapply.then_some(REAPPLY),
+            directives.parallel.then_some(PARALLEL),
+            directives.parallel_bootstrap.then_some(PARALLEL_BOOTSTRAP),
+            directives.always.then_some(ALWAYS),
+        ];
+        for line in lines.into_iter().flatten() {
+            writeln!(f, "{PREFIX}{line}")?;
         }
+        f.write_str(&self.body)
+    }
+}
+
+/// Takes only the lines that `Display` gives back, in their order. Any other comment stays in the
+/// body, so that no text changes by being read.
+impl From<&str> for Script {
+    fn from(mut text: &str) -> Self {
+        let directives = Directives {
+            first: take_line(&mut text, FIRST),
+            finding: take_finding(&mut text),
+            reapply: take_line(&mut text, REAPPLY),
+            parallel: take_line(&mut text, PARALLEL),
+            parallel_bootstrap: take_line(&mut text, PARALLEL_BOOTSTRAP),
+            always: take_line(&mut text, ALWAYS),
+        };
+        let body = text.to_owned();
         Self { directives, body }
     }
+}
 
-    pub fn stored(&self) -> String {
-        let directives = &self.directives;
-        let quoted = directives.finding.as_deref().map(serde_json::Value::from);
-        let lines = [
-            directives.first.then(|| FIRST.to_owned()),
-            quoted.map(|pattern| format!("{FINDING}{pattern}")),
-            directives.reapply.then(|| REAPPLY.to_owned()),
-            directives.parallel.then(|| PARALLEL.to_owned()),
-            directives
-                .parallel_bootstrap
-                .then(|| PARALLEL_BOOTSTRAP.to_owned()),
-            directives.always.then(|| ALWAYS.to_owned()),
-        ];
-        let header = lines.iter().flatten().map(|line| [PREFIX, line, "\n"]);
-        header.flatten().chain([self.body]).collect()
+impl From<String> for Script {
+    fn from(text: String) -> Self {
+        Self::from(text.as_str())
     }
 }
 
-impl Directives {
-    /// The last message that `finding` finds in a script's output, on one line.
-    pub fn finding_in(&self, output: &str) -> Option<String> {
-        let regex = RegexBuilder::new(self.finding.as_ref()?)
-            .multi_line(true)
-            .build()
-            .ok()?;
-        let message = regex
-            .captures_iter(output)
-            .filter_map(|found| Some(found.name("message")?.as_str()))
-            .filter(|message| !message.trim().is_empty())
-            .last()?;
-        Some(message.split_whitespace().collect::<Vec<_>>().join(" "))
+impl From<Script> for String {
+    fn from(script: Script) -> Self {
+        script.to_string()
     }
+}
+
+fn finding_line(pattern: &str) -> String {
+    format!("{FINDING}{}", Value::from(pattern))
+}
+
+/// The first line without its prefix, and the text after it.
+fn split_directive(text: &str) -> Option<(&str, &str)> {
+    text.strip_prefix(PREFIX)?.split_once('\n')
+}
+
+fn take_line(text: &mut &str, wanted: &str) -> bool {
+    let whole = *text;
+    match split_directive(whole) {
+        Some((line, rest)) if line == wanted => {
+            *text = rest;
+            true
+        }
+        _ => false,
+    }
+}
+
+fn take_finding(text: &mut &str) -> Option<String> {
+    let (line, _) = split_directive(text)?;
+    let pattern: String = serde_json::from_str(line.strip_prefix(FINDING)?).ok()?;
+    take_line(text, &finding_line(&pattern)).then_some(pattern)
 }

@@ -1,34 +1,47 @@
-//! What an entry of `watch` has beside its probe. `Gate` cannot get a new field, so the entry's
-//! command carries it.
+//! The options of an entry of `watch` are stored as comments around its command: the application in
+//! the first line, and the others in the last.
 
-use super::application;
-use super::probe::ProbeView;
-use super::watch_options::WatchOptions;
-use crate::gate::Gate;
+use crate::gate::{WRAPPER, WatchOptions};
 
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct WatchView {
-    /// The application that it reports on, in one line. Never together with `options.value`.
-    pub application: Option<String>,
-    pub options: WatchOptions,
+const APPLICATION: &str = "# application: ";
+const OPTIONS: &str = "\n# windlass watch: ";
+
+pub(super) fn encode(run: &str, watch: &WatchOptions) -> String {
+    let name = watch.application.as_ref();
+    let first = name.map(|name| format!("{APPLICATION}{name}\n"));
+    format!("{}{run}{}", first.unwrap_or_default(), last_line(watch))
 }
 
-impl WatchView {
-    pub fn of(entry: &Gate) -> Self {
-        let ProbeView::Command { run, .. } = ProbeView::of(&entry.probe) else {
-            return Self::default();
-        };
-        Self {
-            application: application::decode(run).map(str::to_owned),
-            options: WatchOptions::decode(run),
-        }
-    }
+/// Takes only what `encode` gives back, so an owner's comment stays in the command.
+pub(super) fn decode(stored: &str) -> (&str, WatchOptions) {
+    let (run, mut watch) =
+        split_options(stored).unwrap_or_else(|| (stored, WatchOptions::default()));
+    let Some((name, run)) = split_application(run) else {
+        return (run, watch);
+    };
+    watch.application = Some(name.to_owned());
+    (run, watch)
+}
 
-    /// The owner's command as such an entry stores it.
-    pub fn script(&self, command: &str) -> String {
-        match &self.application {
-            Some(name) => self.options.encode(&application::encode(name, command)),
-            None => self.options.encode(command),
-        }
+/// Empty if there is no option beside the application.
+fn last_line(watch: &WatchOptions) -> String {
+    let options = WatchOptions {
+        application: None,
+        ..watch.clone()
+    };
+    if options == WatchOptions::default() {
+        return String::new();
     }
+    format!("{OPTIONS}{}\n", serde_json::json!(options))
+}
+
+fn split_options(stored: &str) -> Option<(&str, WatchOptions)> {
+    let (run, json) = stored.rsplit_once(OPTIONS)?;
+    let options = serde_json::from_str(json).ok()?;
+    (stored.strip_prefix(run)? == last_line(&options)).then_some((run, options))
+}
+
+fn split_application(stored: &str) -> Option<(&str, &str)> {
+    let (name, run) = stored.strip_prefix(APPLICATION)?.split_once('\n')?;
+    run.starts_with(WRAPPER).then_some((name, run))
 }

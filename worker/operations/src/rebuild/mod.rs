@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::release::{ReleaseMeta, ReleaseTask, TaskStage};
+use windlass_model::release::{ReleaseMeta, TaskStage};
 use windlass_report::report::escape::clean_lines;
 use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::observe;
@@ -177,12 +177,12 @@ fn listed<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
 
 /// The components whose task can run, given these releases.
 fn restorers<'r>(releases: impl Iterator<Item = &'r ReleaseMeta>) -> BTreeSet<ComponentName> {
-    let tasks = releases.flat_map(ReleaseTask::all);
+    let tasks = releases.flat_map(|release| &release.tasks);
     tasks
         .filter(|task| {
             task.name == TASK && (!task.has_input || task.stage == Some(TaskStage::Input))
         })
-        .map(|task| task.component)
+        .map(|task| task.component.clone())
         .collect()
 }
 

@@ -7,12 +7,12 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 use windlass_adapters::secrets::{self, age};
-use windlass_engine::releases::RolledFiles;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::encrypted_secrets::{self, path_of};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::{self, Model};
 use windlass_model::pin::CLUSTER;
+use windlass_model::release::RolledFiles;
 use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::component::secret_entry::SecretRenewal;

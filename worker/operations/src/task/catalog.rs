@@ -57,7 +57,7 @@ impl TaskCatalog {
                     let Some(release) = &state.current else {
                         continue;
                     };
-                    let tasks = ReleaseTask::all(release).into_iter();
+                    let tasks = release.tasks.iter().cloned();
                     catalog.tasks.extend(tasks.map(|task| NodeTask {
                         node: node.clone(),
                         release: release.digest,

@@ -290,7 +290,7 @@ pub fn needed_program(finding: &Finding) -> Option<&str> {
 /// print any other as if the shell had.
 fn names(check: &Check, program: &str) -> bool {
     let separates = |c: char| !c.is_alphanumeric() && !"-_./+".contains(c);
-    let mut texts = check.scripts.values().chain([&check.command.run]);
+    let mut texts = check.scripts.values().chain([&check.command.run.body]);
     texts.any(|text| text.split(separates).any(|word| word == program))
 }
 

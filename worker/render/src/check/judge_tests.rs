@@ -34,8 +34,6 @@ fn release(node: &str) -> Release {
     ];
     Release {
         meta: ReleaseMeta {
-            cluster: "example".parse().unwrap(),
-            node: node.parse().unwrap(),
             digest: Digest::of(b""),
             commit: "c".to_owned(),
             files: [
@@ -60,8 +58,7 @@ fn release(node: &str) -> Release {
                 needs: Vec::new(),
                 watch: Vec::new(),
             }],
-            gates: Vec::new(),
-            sources: [].into(),
+            ..ReleaseMeta::empty("example".parse().unwrap(), node.parse().unwrap())
         },
         contents: [
             (cfg, Arc::from(CFG.as_bytes())),
@@ -76,7 +73,7 @@ fn check(fail_on: Option<&str>, finding: Option<&str>) -> Check {
         command: Command {
             component: "haproxy".parse().unwrap(),
             label: "haproxy -c".to_owned(),
-            run: "haproxy -c".to_owned(),
+            run: "haproxy -c".into(),
             timeout: 30,
         },
         fail_on: fail_on.map(str::to_owned),

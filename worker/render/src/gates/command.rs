@@ -1,7 +1,7 @@
 //! A command on the node that succeeds.
 
 use windlass_model::finding::{Finding, Location};
-use windlass_model::stored::ProbeView;
+use windlass_model::gate::Probe;
 use windlass_model::yaml::At;
 
 use super::kind::{GateKind, ResolvedProbe};
@@ -31,10 +31,10 @@ impl GateKind for At<String> {
         let run = node.rendering.text("command")?;
         let line = run.lines().map(str::trim).find(|line| !line.is_empty());
         let label = line.unwrap_or_default().chars().take(60).collect();
-        let command = ProbeView::Command {
-            run: &run,
+        let command = Probe::Command {
+            run,
             timeout: TIMEOUT,
         };
-        Ok(vec![ResolvedProbe::new(label, command.stored())])
+        Ok(vec![ResolvedProbe::new(label, command)])
     }
 }

@@ -5,9 +5,9 @@ use serde::{Deserialize, Deserializer};
 use windlass_model::codes::components::BAD_APPLICATION;
 use windlass_model::finding::Finding;
 use windlass_model::gate::GateScope;
+use windlass_model::gate::ValueUnit;
 use windlass_model::model::clauses::{self, WrittenClauses};
 use windlass_model::model::scalars::Seconds;
-use windlass_model::stored::ValueUnit;
 use windlass_model::yaml::At;
 
 use super::written::{

@@ -8,7 +8,7 @@ use rayon::prelude::*;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::Digest;
-use windlass_model::release::{Bundle, Release};
+use windlass_model::release::{Bundle, Release, ReleaseMeta};
 
 use super::acme_reachability::{unanswered, unreachable_paths};
 use super::cache::{Compiled, Engines, RenderCache};
@@ -79,8 +79,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     let mut rendered = 0;
     let mut places = Places::new();
     for (mut release, outputs, found, written) in results {
-        application_files::store(&offered.application_files, &mut release.meta);
-        request_counter::store(&offered.request_counters, &mut release.meta);
+        add_offers(&offered, &mut release.meta);
         places.extend(written);
         findings.extend(found.into_iter().map(|own| at_variable(&inputs, own)));
         for output in outputs {
@@ -110,6 +109,12 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
         findings: findings.collect(),
         bundle: Some(bundle),
     }
+}
+
+/// The offers that a release records of its own node.
+fn add_offers(offered: &Offered, meta: &mut ReleaseMeta) {
+    meta.application_files = application_files::of_node(&offered.application_files, &meta.node);
+    meta.request_counter = request_counter::of_node(&offered.request_counters, &meta.node);
 }
 
 fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {

@@ -7,9 +7,10 @@ use tera::Context;
 use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::ComponentName;
-use windlass_model::release::{Apply, Check, Command, Members, Question, ReleaseComponent};
+use windlass_model::release::{
+    Apply, Check, Command, Directives, Members, Question, ReleaseComponent, Script,
+};
 use windlass_model::shell::shell_quote;
-use windlass_model::stored::{Directives, ScriptView};
 use windlass_model::yaml::At;
 
 use super::context::Scope;
@@ -123,9 +124,9 @@ impl<'a> Commands<'a> {
             parallel_bootstrap: entry.parallel_bootstrap,
             ..Directives::default()
         };
-        let body = &run("state").unwrap_or_default();
+        let body = run("state").unwrap_or_default();
         Ok(Members {
-            state: ScriptView { directives, body }.stored(),
+            state: Script { directives, body },
             address: texts.get("address").map_or("", |own| own.trim()).to_owned(),
             bootstrap,
             invite: command("invite"),
@@ -165,11 +166,11 @@ impl<'a> Commands<'a> {
         })
     }
 
-    fn command(&self, label: String, run: String, timeout: u32) -> Command {
+    fn command(&self, label: String, run: impl Into<Script>, timeout: u32) -> Command {
         Command {
             component: self.folder.name().clone(),
             label,
-            run,
+            run: run.into(),
             timeout,
         }
     }
@@ -331,11 +332,11 @@ impl<'a> Commands<'a> {
             finding: action.finding.as_ref().map(|at| at.value.clone()),
             ..Directives::default()
         };
-        let script = ScriptView {
+        let script = Script {
             directives,
-            body: &run,
+            body: run,
         };
-        Ok(self.command(label, script.stored(), action.timeout.get()))
+        Ok(self.command(label, script, action.timeout.get()))
     }
 
     fn render(&self, name: &str) -> Result<String, Finding> {

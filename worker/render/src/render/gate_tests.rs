@@ -2,8 +2,7 @@
 
 use std::fmt::Write as _;
 
-use windlass_model::gate::Gate;
-use windlass_model::stored::{HealthRequest, ProbeView};
+use windlass_model::gate::{Gate, HealthRequest, Probe};
 
 use super::RenderCache;
 use super::example::{FILE, edited, errors, rendered};
@@ -132,13 +131,15 @@ fn an_owners_command_with_the_text_of_another_probe_stays_a_command() {
         statuses: Vec::new(),
     };
     let instance = request.to("192.0.2.1:81".parse().unwrap());
-    for view in [ProbeView::Login { node }, ProbeView::Instance(instance)] {
-        let stored = serde_json::json!(view.stored());
-        let text = &stored["command"]["run"];
+    let mut other = added("  - command: 'true'\n").remove(0);
+    for probe in [Probe::Login { node }, Probe::Instance(instance)] {
+        other.probe = probe;
+        let stored = serde_json::json!(other);
+        let text = &stored["probe"]["command"]["run"];
         let gates = added(&format!("  - command: {text}\n"));
-        let run = text.as_str().unwrap();
-        let command = ProbeView::Command { run, timeout: 30 };
-        assert_eq!(ProbeView::of(&gates[0].probe), command);
+        let read: Gate = serde_json::from_value(serde_json::json!(gates[0])).unwrap();
+        let run = text.as_str().unwrap().to_owned();
+        assert_eq!(read.probe, Probe::Command { run, timeout: 30 });
     }
 }
 
@@ -148,7 +149,7 @@ fn a_gate_from_another_node_waits_for_that_node() {
         "  - { each: \"name in ['vps1', 'vps2', 'worker']\", closed: { tcp: 24 }, from: \"{{ name }}\" }\n",
     );
     let shown = gates.iter().map(|gate| {
-        let origin = ProbeView::of(&gate.probe).origin().map(String::from);
+        let origin = gate.probe.origin().cloned().map(String::from);
         (gate.label.as_str(), origin, gate.needs.len())
     });
     let from = |name: &str| Some(name.to_owned());

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use windlass_model::gate::Gate;
+use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::NodeName;
-use windlass_model::stored::{ProbeView, WatchView};
 
 use super::values::{Named, from_json};
 
@@ -18,11 +17,9 @@ pub(super) struct Promise<'a> {
 }
 
 fn is_monitored(gate: &Gate) -> bool {
-    match ProbeView::of(&gate.probe) {
-        ProbeView::Network(_) | ProbeView::Command { .. } => !gate.before,
-        // Monitoring would probe these in the wrong place.
-        ProbeView::From { .. } | ProbeView::Login { .. } | ProbeView::Instance(_) => false,
-    }
+    // Monitoring would run the other probes in the wrong place.
+    let is_in_place = gate.probe.is_network() || matches!(gate.probe, Probe::Command { .. });
+    is_in_place && !gate.before
 }
 
 pub(super) fn gates(promises: &[Promise<'_>]) -> Arc<Named> {
@@ -35,10 +32,11 @@ pub(super) fn gates(promises: &[Promise<'_>]) -> Arc<Named> {
             "node": own.node,
             "label": own.gate.label,
             "watch": own.is_watched,
-            "alert": !WatchView::of(&own.gate).options.quiet,
+            "alert": !own.gate.watch.quiet,
         });
         // `{ "tcp": { "connect": … } }` becomes `kind` and `connect`.
-        if let (Value::Object(value), Value::Object(probe)) = (&mut value, json!(own.gate.probe)) {
+        let probe = json!(own.gate.stored_probe());
+        if let (Value::Object(value), Value::Object(probe)) = (&mut value, probe) {
             for (kind, fields) in probe {
                 value.insert("kind".to_owned(), Value::from(kind));
                 value.extend(fields.as_object().cloned().unwrap_or_default());

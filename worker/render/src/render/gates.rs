@@ -7,13 +7,12 @@ use tera::value::Key;
 use tera::{Context, Value};
 use windlass_model::codes::components::BAD_APPLICATION;
 use windlass_model::finding::{Finding, Findings, Location};
-use windlass_model::gate::Gate;
+use windlass_model::gate::{Gate, Probe, WatchOptions};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Site;
 use windlass_model::model::clauses::clauses;
 use windlass_model::model::names::HostName;
 use windlass_model::secrets::CertificateFacts;
-use windlass_model::stored::{ProbeView, WatchOptions, WatchView};
 use windlass_model::yaml::At;
 
 use super::context::Scope;
@@ -158,10 +157,9 @@ impl<'a> Gates<'a> {
         let mut found = entry.resolve(&target)?;
         let watch = self.watch_keys(&rendering, &entry)?;
         for resolved in &mut found {
-            if let ProbeView::Command { run, timeout } = ProbeView::of(&resolved.probe) {
-                let run = &watch.script(&scripts::brought(self.folder, run.to_owned()));
-                resolved.probe = ProbeView::Command { run, timeout }.stored();
-                if let Some(name) = &watch.options.value {
+            if let Probe::Command { run, .. } = &mut resolved.probe {
+                *run = watch.wrap(&scripts::brought(self.folder, run.clone()));
+                if let Some(name) = &watch.value {
                     resolved.label.clone_from(name);
                 } else if let Some(name) = &watch.application {
                     resolved.label = format!("application {name}");
@@ -182,17 +180,18 @@ impl<'a> Gates<'a> {
                 }
             }
         }
-        Ok(found.into_iter().map(|it| self.gate(&entry, it)).collect())
+        let gates = found.into_iter().map(|it| self.gate(&entry, it, &watch));
+        Ok(gates.collect())
     }
 
     fn watch_keys(
         &self,
         rendering: &GateRendering<'_>,
         entry: &GateEntry,
-    ) -> Result<WatchView, Finding> {
+    ) -> Result<WatchOptions, Finding> {
         let mut watched = self.folder.definition.watch_entries();
         let Some((_, keys)) = watched.find(|(name, _)| name == rendering.prefix) else {
-            return Ok(WatchView::default());
+            return Ok(WatchOptions::default());
         };
         let mut texts = BTreeMap::new();
         for (key, _) in keys.templates() {
@@ -205,8 +204,8 @@ impl<'a> Gates<'a> {
             }
             texts.insert(key, text.trim().replace('\n', " "));
         }
-        let application = texts.remove("application").map(|name| one_line(&name));
-        let options = WatchOptions {
+        Ok(WatchOptions {
+            application: texts.remove("application").map(|name| one_line(&name)),
             value: texts.remove("value").map(|name| one_line(&name)),
             unit: keys.unit.unwrap_or_default(),
             impact: texts.remove("impact"),
@@ -214,14 +213,14 @@ impl<'a> Gates<'a> {
             quiet: keys.alert == Some(false),
             link: keys.link == Some(true),
             summary: keys.summary == Some(true),
-        };
-        Ok(WatchView {
-            application,
-            options,
         })
     }
 
-    fn gate(&self, entry: &GateEntry, found: ResolvedProbe) -> Gate {
+    fn gate(&self, entry: &GateEntry, found: ResolvedProbe, watch: &WatchOptions) -> Gate {
+        let watch = match found.probe {
+            Probe::Command { .. } => watch.clone(),
+            _ => WatchOptions::default(),
+        };
         Gate {
             label: found.label,
             component: self.folder.name().clone(),
@@ -231,16 +230,16 @@ impl<'a> Gates<'a> {
             scope: entry.scope,
             needs: found.needs,
             before: false,
+            watch,
         }
     }
 }
 
 fn ask_from(found: &mut ResolvedProbe, from: &NodeName, node: &NodeName) {
-    let remote = ProbeView::From {
+    found.probe = Probe::From {
         node: from.clone(),
-        probe: found.probe.clone(),
+        probe: Box::new(found.probe.clone()),
     };
-    found.probe = remote.stored();
     found.label = format!("{} from {from}", found.label);
     if from != node {
         found.needs.push(from.clone());
@@ -277,7 +276,8 @@ impl Labels {
         if entry.command.is_none() && entry.label.is_none() && entry.each.is_none() {
             return self.taken.insert(label.clone()).then_some(label);
         }
-        if !self.asked.insert((label.clone(), found.probe.text())) {
+        let asked = found.stored_probe().text();
+        if !self.asked.insert((label.clone(), asked)) {
             return None;
         }
         let number = self.numbers.entry(label.clone()).or_insert(1);

@@ -284,6 +284,6 @@ fn a_command_changes_only_if_it_runs_a_script_of_the_folder() {
         .meta
         .component(&"link".parse().unwrap());
     let apply = &link.unwrap().apply;
-    assert_eq!(apply[0].command.run, "cat a.sh");
-    assert!(apply[1].command.run.contains("from the folder"));
+    assert_eq!(apply[0].command.run.body, "cat a.sh");
+    assert!(apply[1].command.run.body.contains("from the folder"));
 }

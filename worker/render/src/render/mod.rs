@@ -81,12 +81,10 @@ mod worker_login;
 mod zone_values;
 
 pub use acme_reachability::proven_over_http;
-pub use application_files::ApplicationFiles;
 pub use bundle::{RenderResult, render};
 pub use cache::RenderCache;
 pub use inputs::Inputs;
 pub use remarks::remarks;
-pub use request_counter::RequestCounter;
 pub use secret_holders::secret_holders;
 pub use typed_vars::{typed_model, variable_findings};
 pub use vars::var;

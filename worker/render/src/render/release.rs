@@ -10,7 +10,7 @@ use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::gate::Gate;
 use windlass_model::ids::{ComponentName, NodePath};
 use windlass_model::release::{FileMeta, Release, ReleaseComponent, ReleaseMeta};
-use windlass_model::stored::store_tasks;
+use windlass_model::stored::release_digest;
 
 use super::cache::{Engines, RenderCache};
 use super::commands::{Commands, NamedUnits};
@@ -150,16 +150,16 @@ impl<'a> NodeRelease<'a> {
         let sources = self
             .shared
             .digests_of(inputs_of.map(String::as_str).collect());
-        let meta = ReleaseMeta {
-            cluster: inputs.model.cluster.name.clone(),
-            node: self.node.name.clone(),
-            digest: Release::digest_of(&files, &components),
+        let mut meta = ReleaseMeta {
             commit: inputs.snapshot.commit.clone(),
             files,
             components,
             gates,
             sources,
+            tasks: tasks.into_iter().map(|rendered| rendered.task).collect(),
+            ..ReleaseMeta::empty(inputs.model.cluster.name.clone(), self.node.name.clone())
         };
+        meta.digest = release_digest(&meta, &meta.files);
         (Release { meta, contents }, self.outputs, findings, places)
     }
 
@@ -213,7 +213,6 @@ impl<'a> NodeRelease<'a> {
     }
 
     fn add_tasks(&mut self, tasks: &[RenderedTask<'_>], components: &mut Vec<ReleaseComponent>) {
-        store_tasks(tasks.iter().map(|rendered| &rendered.task), components);
         super::rolling_tasks::supervise(tasks, components, self.node.name);
         let Some(installer) = timers::installer(tasks) else {
             return;

@@ -40,7 +40,7 @@ fn a_release_is_complete() {
             text.push_str(file(&bundle, "vps1", path.as_str()));
         }
     }
-    let components = serde_json::to_string_pretty(&release.meta.components).unwrap();
+    let components = serde_json::to_string_pretty(&release.meta.stored_components()).unwrap();
     let gates: Vec<String> = release
         .meta
         .gates
@@ -342,7 +342,7 @@ fn a_shell_keeps_its_own_braces() {
     let command = |run: &str| {
         let changed = edited(FILE, "echo {{ vars.maxconn }}", run);
         let release = bundle(&changed).releases["vps1"].clone();
-        release.meta.components[0].apply[1].command.run.clone()
+        release.meta.components[0].apply[1].command.run.to_string()
     };
     assert_eq!(
         command("echo ${#HOME} ${HOME%/*}"),

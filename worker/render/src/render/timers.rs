@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use windlass_model::gate::{Gate, GateScope};
+use windlass_model::gate::{Gate, GateScope, Probe, WatchOptions};
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
 use windlass_model::release::{
     Apply, Check, CheckOn, Command, FileMeta, ReleaseComponent, TASK_RECORDS, TIMERS_COMPONENT,
     empty_component,
 };
 use windlass_model::shell::shell_quote;
-use windlass_model::stored::ProbeView;
 
 use super::tasks::RenderedTask;
 use crate::component::bind_arguments;
@@ -108,16 +107,16 @@ pub(super) fn add_watch(component: &mut ReleaseComponent, subject: &str, run: St
     component.watch.push(Gate {
         label: format!("{}: {subject}", component.name),
         component: component.name.clone(),
-        probe: ProbeView::Command {
-            run: &run,
+        probe: Probe::Command {
+            run,
             timeout: PROBE_SECONDS,
-        }
-        .stored(),
+        },
         hold: 0,
         deadline: None,
         scope: GateScope::Node,
         needs: Vec::new(),
         before: false,
+        watch: WatchOptions::default(),
     });
 }
 
@@ -126,7 +125,7 @@ pub(super) fn calendar_check(name: &ComponentName, task: &str, at: &str) -> Chec
         command: Command {
             component: name.clone(),
             label: format!("`at` of the task {task}"),
-            run: format!("systemd-analyze calendar -- {}", shell_quote(at)),
+            run: format!("systemd-analyze calendar -- {}", shell_quote(at)).into(),
             timeout: PROBE_SECONDS,
         },
         fail_on: None,
@@ -143,7 +142,7 @@ pub(super) fn installer(tasks: &[RenderedTask<'_>]) -> Option<ReleaseComponent> 
     let command = Command {
         component: name.clone(),
         label: "update the timers of tasks".to_owned(),
-        run: SYNC.to_owned(),
+        run: SYNC.into(),
         timeout: SYNC_SECONDS,
     };
     Some(ReleaseComponent {

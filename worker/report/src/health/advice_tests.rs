@@ -10,7 +10,6 @@ use windlass_engine::observed::{DueMark, NodeObservation, Observed};
 use windlass_engine::plan::fixtures::{self, component, node};
 use windlass_model::gate::{Probe, ProbeResult};
 use windlass_model::reason::ProbeFailure;
-use windlass_model::stored::WatchView;
 
 use super::sites::{SiteStatus, VisitorResults};
 use super::state::HealthState;
@@ -341,13 +340,10 @@ fn a_node_whose_first_release_was_rolled_back_is_not_being_set_up() {
 }
 
 pub(super) fn application(name: &str, on: &str, exit: i32, line: &str) -> WatchReading {
-    let view = WatchView {
-        application: Some(name.to_owned()),
-        ..WatchView::default()
-    };
     let mut gate = fixtures::gate(&format!("stacks: {name} is healthy on {on}"), "stacks");
+    gate.watch.application = Some(name.to_owned());
     gate.probe = Probe::Command {
-        run: view.script("true"),
+        run: gate.watch.wrap("true"),
         timeout: 30,
     };
     WatchReading::of_command(&node(on), &gate, Some(exit), &format!("version {line}")).unwrap()

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 

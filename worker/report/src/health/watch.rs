@@ -2,10 +2,9 @@
 
 use jiff::Timestamp;
 use windlass_engine::observed::Observed;
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult, ValueOutput, ValueUnit, WatchOptions};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::CommandEnd;
-use windlass_model::stored::{ProbeView, ValueOutput, ValueUnit, WatchOptions, WatchView};
 
 use super::state::HealthState;
 use super::vitals::is_deferred;
@@ -56,10 +55,7 @@ impl WatchReading {
     }
 
     pub fn unknown(node: &NodeName, gate: &Gate) -> Self {
-        let WatchView {
-            application,
-            options,
-        } = WatchView::of(gate);
+        let application = gate.watch.application.clone();
         let subject = gate.subject(node);
         let prefix = format!("{}: ", gate.component);
         Self {
@@ -68,7 +64,7 @@ impl WatchReading {
             label: gate.label.clone(),
             name: subject.strip_prefix(&prefix).unwrap_or(subject).to_owned(),
             peer: gate.needs.first().cloned(),
-            options,
+            options: gate.watch.clone(),
             application: application.map(|name| (name, ApplicationState::UNKNOWN)),
             cause: None,
             is_lasting: false,
@@ -99,7 +95,7 @@ impl WatchReading {
         exit: Option<i32>,
         output: &str,
     ) -> Option<Self> {
-        let ProbeView::Command { timeout, .. } = ProbeView::of(&gate.probe) else {
+        let Probe::Command { timeout, .. } = gate.probe else {
             return None;
         };
         let line = output

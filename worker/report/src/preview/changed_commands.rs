@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use windlass_engine::plan::ChangeKind;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::Part;
-use windlass_model::stored::ReleaseStepKind;
 
 use super::built_in::is_folded;
 use super::words::{MOST, nodes, of_nodes, verb};
@@ -44,8 +43,7 @@ pub(super) fn going(preview: &Preview) -> Text {
 pub(super) fn due(preview: &Preview) -> Option<Text> {
     let changes = strongest(preview);
     let waits = |change: &&CommandDiff| {
-        ReleaseStepKind::of(change.part, &change.label) == ReleaseStepKind::Part(Part::Apply)
-            && change.kind != ChangeKind::Remove
+        change.part == Part::Apply && !change.is_task && change.kind != ChangeKind::Remove
     };
     let has_turns = preview.roll.iter().any(|roll| !roll.turns.is_empty());
     if has_turns || !changes.iter().all(waits) {

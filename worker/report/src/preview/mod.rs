@@ -25,6 +25,7 @@ mod refusal;
 mod reply;
 mod source_link;
 mod status;
+mod stored_effects;
 pub mod unresolved;
 mod verdict;
 mod words;
@@ -36,7 +37,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use windlass_engine::effects::{PublicChange, SitePort};
 use windlass_engine::plan::{RETRIED, Skipped};
-use windlass_engine::stored::EffectsView;
 use windlass_model::codes::plan::{QUARANTINED, UNFINISHED};
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::{ClusterName, Digest, NodeName, NodePath};
@@ -96,9 +96,9 @@ pub struct Preview {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandDiff>,
     // What changes for the outside, and in what components show.
-    #[serde(flatten, serialize_with = "EffectsView::serialize_all")]
-    #[serde(deserialize_with = "EffectsView::deserialize_all")]
-    #[schemars(with = "EffectsView")]
+    #[serde(flatten, serialize_with = "stored_effects::serialize")]
+    #[serde(deserialize_with = "stored_effects::deserialize")]
+    #[schemars(with = "stored_effects::StoredEffects")]
     pub effects: Vec<PublicChange>,
     /// Sites that merging adds or moves, and whose port nothing answers on yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

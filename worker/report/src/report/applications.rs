@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 use windlass_model::collect::CollectMap as _;
+use windlass_model::gate::ApplicationOutput;
 use windlass_model::ids::NodeName;
-use windlass_model::stored::ApplicationOutput;
 
 use super::escape::clean;
 use super::public::Public;

@@ -157,7 +157,7 @@ fn accepted(bundle: &Bundle, findings: &Findings) -> Message {
 /// The first command that begins with one of them decides.
 fn program<'c>(check: &'c Check, component: &'c ReleaseComponent) -> &'c str {
     let scripts = check.scripts.values().map(String::as_str);
-    let texts = std::iter::once(check.command.run.as_str()).chain(scripts);
+    let texts = std::iter::once(check.command.run.body.as_str()).chain(scripts);
     let is_plain = |word: &&str| word.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     let commands = texts.flat_map(str::lines);
     let commands = commands.filter_map(|line| line.split_whitespace().next());
@@ -188,7 +188,7 @@ mod tests {
                 command: Command {
                     component: part.name.clone(),
                     label: "a check".to_owned(),
-                    run: run.to_owned(),
+                    run: run.into(),
                     timeout: 30,
                 },
                 fail_on: None,

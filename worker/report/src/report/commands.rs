@@ -6,13 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::ChangeKind;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
-use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep};
-use windlass_model::stored::ReleaseStepKind;
+use windlass_model::release::{Bundle, Part, ReleaseMeta, ReleaseStep, ReleaseTask};
 
 use super::escape::clean;
 use super::node_list::node_list;
@@ -22,10 +21,14 @@ use super::unified_diff::{paint, painted, unified};
 const MOST_BYTES: usize = 256 * 1024;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
 pub struct CommandDiff {
     pub nodes: Vec<NodeName>,
     pub component: ComponentName,
     pub part: Part,
+    /// In JSON, only its label shows that.
+    #[serde(skip)]
+    pub is_task: bool,
     pub label: String,
     /// The nodes run it as root; else it is a condition that the worker looks at from outside.
     pub runs: bool,
@@ -39,16 +42,28 @@ pub struct CommandDiff {
     pub note: Option<String>,
 }
 
+impl Serialize for CommandDiff {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for CommandDiff {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut diff = Self::deserialize(deserializer)?;
+        diff.is_task =
+            diff.part == Part::Apply && diff.label.starts_with(ReleaseTask::LABEL_PREFIX);
+        Ok(diff)
+    }
+}
+
 impl CommandDiff {
     /// When it is due, in words that follow its name.
     pub fn due(&self) -> String {
         let component = &self.component;
-        let part = match ReleaseStepKind::of(self.part, &self.label) {
-            ReleaseStepKind::Task => return format!("a task of {component}"),
-            ReleaseStepKind::Part(part) => part,
-        };
-        match part {
+        match self.part {
             Part::Check => format!("a check of {component}"),
+            Part::Apply if self.is_task => format!("a task of {component}"),
             Part::Apply => format!("runs when files of {component} change"),
             Part::Drain => format!("runs before files of {component} change"),
             Part::Undrain => format!("runs after files of {component} have changed"),
@@ -247,6 +262,7 @@ fn named(release: &ReleaseMeta, step: &ReleaseStep, kind: ChangeKind) -> Command
         nodes: Vec::new(),
         component: step.component.clone(),
         part: step.part,
+        is_task: step.is_task,
         label: label.to_owned(),
         runs: step.runs,
         kind,

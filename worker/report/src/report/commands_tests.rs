@@ -15,7 +15,7 @@ fn haproxy(name: &str) -> Release {
     let mut haproxy = component("haproxy", &["/etc/haproxy/**"]);
     let again = haproxy.apply[0].clone();
     haproxy.apply.push(again);
-    haproxy.apply[1].command.run = "systemctl restart other\n".to_owned();
+    haproxy.apply[1].command.run.body = "systemctl restart other\n".to_owned();
     let command = haproxy.apply[0].command.clone();
     haproxy.checks.push(Check {
         command,
@@ -204,7 +204,7 @@ fn a_new_component_shows_its_commands_where_no_node_ran_them_before() {
 #[test]
 fn more_text_than_anyone_reads_is_named() {
     let (reported, _) = changed(|it| {
-        it.meta.components[0].drain[0].run = "evil\n".repeat(MOST_BYTES);
+        it.meta.components[0].drain[0].run.body = "evil\n".repeat(MOST_BYTES);
     });
     assert!(reported[0].diff.is_none(), "{}", reported.len());
     let note = reported[0].note.as_deref();

@@ -20,8 +20,7 @@ pub(crate) use advice::advice_for;
 pub use fact::Tense;
 pub use lines::lines;
 
-use windlass_engine::effects::PublicChange;
-use windlass_engine::stored::EffectsView;
+use windlass_engine::effects::{PublicChange, ShownChange};
 
 use self::certificates::certificates;
 use self::fact::{FactWeight, PublicFact};
@@ -67,15 +66,13 @@ pub fn opens(changes: &[PublicChange]) -> bool {
 /// The strongest first. What follows from another fact, such as the addresses of a new site, is
 /// none of its own.
 fn facts(changes: &[PublicChange]) -> Vec<PublicFact> {
-    let view = EffectsView::of(changes);
-    let changes = view.effects.as_slice();
-    let mut sets = changed_sets(&view);
+    let mut sets = changed_sets(changes);
     let sites = SiteChanges::new(changes);
     let mut facts = Vec::new();
     facts.extend(zones(&mut sets, false));
     facts.extend(sites.facts(&mut sets, changes));
     facts.extend(zones(&mut sets, true));
-    facts.extend(shown(&view.shows));
+    facts.extend(shown(&ShownChange::among(changes)));
     facts.extend(firewall(changes));
     facts.extend(ports(changes, &sites));
     facts.extend(guards(changes));

@@ -10,9 +10,10 @@ use jiff::Timestamp;
 use tokio::process::Command;
 use tokio::time::Instant;
 use windlass_adapters::git::stored_sources;
-use windlass_engine::releases::{RolledFiles, stack_of};
+use windlass_engine::releases::stack_of;
 use windlass_model::ids::is_full_commit;
 use windlass_model::model::compose_syntax::STORED_TREE;
+use windlass_model::release::RolledFiles;
 use windlass_model::snapshot::Snapshot;
 
 use super::certificates;

@@ -14,7 +14,6 @@ use windlass_engine::plan::rolling_task::{
 };
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_model::release::ReleaseTask;
 
 use super::deploy_handler::DeployHandler;
 use super::rolled_commit::RolledCommit;
@@ -201,7 +200,7 @@ async fn first_due<N: NodeWriter>(
             return None;
         }
         let release = state.and_then(|state| state.current);
-        let tasks = release.as_ref().map(ReleaseTask::all).unwrap_or_default();
+        let tasks = release.map(|release| release.tasks).unwrap_or_default();
         for task in tasks {
             if task.turn
                 && let Some(at) = &task.at

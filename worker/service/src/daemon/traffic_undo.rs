@@ -8,7 +8,8 @@ use windlass_adapters::queue::{
 };
 use windlass_adapters::store::accepted::Acceptance;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::traffic::{SiteRelease, TrafficGate, TrafficIncident};
+use windlass_engine::plan::TrafficGate;
+use windlass_engine::traffic::{SiteRelease, TrafficIncident};
 use windlass_model::model::names::Label;
 use windlass_report::report::traffic::{TrafficAlert, Undo};
 

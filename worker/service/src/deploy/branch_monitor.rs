@@ -7,7 +7,6 @@ use std::time::Duration;
 use windlass_adapters::git::mirror::BranchMove;
 use windlass_adapters::git::source::GitSource;
 use windlass_engine::plan::{OnNewerCommit, Plan};
-use windlass_engine::releases::BranchHead;
 
 use super::newer_commit::NewerCommitWatch;
 use crate::roll::RollSignals;
@@ -36,9 +35,9 @@ pub(super) async fn run_watching_branch<T>(
 /// stops a roll for a newer commit, the worker must notice that commit before the turn begins.
 pub(super) async fn look_before_turn(source: &GitSource, newer: &NewerCommitWatch, plan: &Plan) {
     if plan.on_newer_commit == OnNewerCommit::Stop {
-        let head = BranchHead::of(plan);
+        let head = plan.head();
         // After a timeout the turn begins, and the polls beside it notice the commit.
-        let _ = tokio::time::timeout(FIRST_POLL_TIMEOUT, poll_once(source, newer, &head)).await;
+        let _ = tokio::time::timeout(FIRST_POLL_TIMEOUT, poll_once(source, newer, head)).await;
     }
 }
 

@@ -17,7 +17,6 @@ use windlass_engine::roll::TurnMessage;
 use windlass_model::codes::plan as plan_codes;
 use windlass_model::fence::{TurnStatus, generation};
 use windlass_model::finding::{Finding, Findings};
-use windlass_model::stored::Extensible as _;
 
 use super::branch_monitor;
 use super::fleet::Fleet;
@@ -147,7 +146,7 @@ impl<F: Fleet> Turns<'_, F> {
         if let Some(report) = self.reports.store.report_of(&message.roll).await? {
             return Ok(self.ignore_redelivered(&message, &report, event).await);
         }
-        message.plan.understood()?;
+        message.plan.format.check()?;
         for entry in &message.entries {
             self.roller.live.note(&message.plan, entry);
         }

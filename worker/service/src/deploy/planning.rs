@@ -10,16 +10,15 @@ use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{self, Outline, Plan};
 use windlass_engine::releases::{
-    self, BranchHead, ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason, ReleaseState,
-    RollCause, RollChoice, RollPurpose, RolledFiles,
+    self, ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason, ReleaseState, RollCause,
+    RollChoice, RollPurpose,
 };
-use windlass_engine::stored::RollingTaskView as _;
 use windlass_model::codes::plan as plan_codes;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
+use windlass_model::release::RolledFiles;
 use windlass_model::snapshot::Snapshot;
-use windlass_model::stored::Extensible as _;
 
 use super::active_roll::SharedRolls;
 use super::fleet::Fleet;
@@ -207,7 +206,7 @@ impl<F: Fleet> Planning<'_, F> {
             plan.findings = others.cloned().collect();
         }
         if plan.commit != head {
-            plan.set_extension(&BranchHead(head.to_owned()))?;
+            plan.branch_head = Some(head.to_owned());
         }
         let inputs = (&prepared, rendered, &observed);
         self.add_objections(&mut plan, inputs, &*nodes).await?;
@@ -220,7 +219,7 @@ impl<F: Fleet> Planning<'_, F> {
             tracing::warn!(cluster = %plan.cluster, "{warning}");
         }
         Ok(PlanResult::Planned(Box::new(PlannedRoll {
-            rendered: with_files(rendered.clone(), &choice.files)?,
+            rendered: with_files(rendered.clone(), &choice.files),
             plan,
             nodes,
             abandoned: None,
@@ -331,7 +330,7 @@ impl<F: Fleet> Planning<'_, F> {
         nodes: &F::Nodes,
     ) -> Result<(), EventError> {
         let record = self.store.cluster(self.cluster).await?;
-        let head = BranchHead::of(plan);
+        let head = plan.head().to_owned();
         let (source, of) = (&self.pipeline.source, (self.cluster, head.as_str()));
         let is_shared = self.sharing.is_shared();
         let bases = rewound::bases(record.rolled.clone(), observed, is_shared);
@@ -380,16 +379,13 @@ impl<F: Fleet> Planning<'_, F> {
 }
 
 /// Stores with each release what it leaves out.
-fn with_files(
-    mut rendered: RenderedCommit,
-    files: &RolledFiles,
-) -> serde_json::Result<RenderedCommit> {
+fn with_files(mut rendered: RenderedCommit, files: &RolledFiles) -> RenderedCommit {
     if !files.earlier.is_empty() {
         for release in Arc::make_mut(&mut rendered.bundle).releases.values_mut() {
-            release.meta.set_extension(files)?;
+            release.meta.rolled_files = Some(files.clone());
         }
     }
-    Ok(rendered)
+    rendered
 }
 
 fn refused<N>(prepared: &PreparedCommit) -> PlanResult<N> {

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use windlass_adapters::git::GitError;
 use windlass_adapters::git::source::GitSource;
-use windlass_engine::releases::{BranchHistory as _, area_of};
+use windlass_engine::releases::BranchHistory as _;
 use windlass_model::codes::git as codes;
 use windlass_model::finding::{Finding, Location};
 use windlass_model::ids::short_commit;
 use windlass_model::model::revocations::{self, FILE};
+use windlass_model::release::area_of;
 
 /// `bases` are the commits that were rolled out last. A revocation after them counts too, although
 /// it may never have reached a node.

@@ -5,10 +5,9 @@ use jiff::Timestamp;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
 use windlass_adapters::store::accepted::Acceptance;
-use windlass_engine::plan::Plan;
+use windlass_engine::plan::{Plan, TrafficGate};
 use windlass_engine::releases::{RollCause, RollChoice};
 use windlass_engine::roll::history::narrow_reasons;
-use windlass_engine::traffic::TrafficGate;
 use windlass_model::ids::ClusterName;
 use windlass_model::model::Model;
 

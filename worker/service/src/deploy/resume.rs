@@ -3,7 +3,6 @@
 //! nodes.
 
 use jiff::Timestamp;
-use windlass_model::stored::Extensible as _;
 
 use super::fleet::Fleet;
 use super::report::Reports;
@@ -29,7 +28,7 @@ pub(super) async fn resume<F: Fleet>(
     let Some(open) = journal.unfinished(cluster).await? else {
         return Ok(());
     };
-    open.plan.understood()?;
+    open.plan.format.check()?;
     let commit = open.plan.commit.clone();
     tracing::warn!(%cluster, commit, "resuming an unfinished roll");
     let started = Timestamp::now();

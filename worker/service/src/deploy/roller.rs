@@ -12,7 +12,6 @@ use windlass_adapters::ports::NodeWriter as _;
 use windlass_adapters::store::Store;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::Plan;
-use windlass_engine::releases::BranchHead;
 use windlass_model::ids::ClusterName;
 use windlass_model::model::Model;
 use windlass_report::report::escape::clean;
@@ -137,8 +136,7 @@ impl<F: Fleet> Roller<F> {
         signals: &RollSignals,
         roll: impl Future<Output = T>,
     ) -> T {
-        let head = BranchHead::of(plan);
-        let on = (head.as_str(), signals);
+        let on = (plan.head(), signals);
         // Unboxed, each function that it is passed to would store the whole future again.
         let roll = Box::pin(roll);
         let done = branch_monitor::run_watching_branch(source, &self.newer_commit, on, roll).await;

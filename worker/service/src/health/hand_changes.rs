@@ -56,7 +56,7 @@ async fn read(
     let command = Command {
         component: first.component.clone(),
         label: "modes and owners".to_owned(),
-        run: ATTRIBUTES.to_owned(),
+        run: ATTRIBUTES.into(),
         timeout: SECONDS,
     };
     let questions = Questions {

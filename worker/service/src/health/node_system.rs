@@ -47,7 +47,7 @@ async fn ask(nodes: &Nodes, node: &NodeName, state: &NodeState) -> Option<NodeSy
     let command = Command {
         component: state.current.as_ref()?.components.first()?.name.clone(),
         label: "system and boot".to_owned(),
-        run: SYSTEM.to_owned(),
+        run: SYSTEM.into(),
         timeout: SECONDS,
     };
     let questions = Questions {

@@ -8,10 +8,9 @@ use windlass_adapters::ports::NodeWriter as _;
 use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Machines;
 use windlass_engine::observed::{NodeState, Observed};
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
-use windlass_model::stored::ProbeView;
 use windlass_report::health::{NodeVitals, WatchReading};
 
 use super::batch::Batch;
@@ -132,12 +131,12 @@ impl NodeQuery<'_> {
 
     /// The script and its timeout, if the entry is a command that may run now.
     fn command<'g>(&self, gate: &'g Gate) -> Option<(&'g str, u32)> {
-        let ProbeView::Command { run, timeout } = ProbeView::of(&gate.probe) else {
+        let Probe::Command { run, timeout } = &gate.probe else {
             return None;
         };
         let may_run = WatchReading::is_meaningful(self.node, gate, self.observed)
             && self.machines.may_probe(self.node, gate);
-        may_run.then_some((run, timeout))
+        may_run.then_some((run.as_str(), *timeout))
     }
 
     async fn watch(&self, gate: &Gate) -> Option<WatchReading> {
@@ -145,23 +144,20 @@ impl NodeQuery<'_> {
         if !WatchReading::is_meaningful(node, gate, self.observed) {
             return Some(WatchReading::unknown(node, gate));
         }
-        let result = match ProbeView::of(&gate.probe) {
+        let result = match &gate.probe {
             _ if !self.machines.may_probe(node, gate) => ProbeResult {
                 ok: false,
                 seen: format!(
                     "not asked: the definitions do not give {node} the address that its release names"
                 ),
             },
-            ProbeView::Command { run, timeout } => {
-                return match self.probes.nodes.run(node, run, timeout).await {
+            Probe::Command { run, timeout } => {
+                return match self.probes.nodes.run(node, run, *timeout).await {
                     Ok((exit, output)) => WatchReading::of_command(node, gate, exit, &output),
                     Err(_) => Some(WatchReading::unknown(node, gate)),
                 };
             }
-            ProbeView::Network(_)
-            | ProbeView::From { .. }
-            | ProbeView::Login { .. }
-            | ProbeView::Instance(_) => self.probes.probe(node, gate).await,
+            _ => self.probes.probe(node, gate).await,
         };
         Some(WatchReading::of_probe(node, gate, result))
     }

@@ -21,11 +21,11 @@ fn only_not_yet_defers_an_action_of_a_rollback() {
         let action = Command {
             component: "app".parse().unwrap(),
             label: "undo".to_owned(),
-            run: body.to_owned(),
+            run: body.into(),
             timeout: 1,
         };
         let ended = std::process::Command::new("sh")
-            .args(["-euc", &shell::undo_or_later(&action).run])
+            .args(["-euc", &shell::undo_or_later(&action).run.to_string()])
             .env("WINDLASS_ROOT", root.path())
             .env("WINDLASS_WAIT", root.path().join("wait"))
             .status();

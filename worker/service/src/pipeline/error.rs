@@ -8,7 +8,7 @@ use windlass_adapters::check::Cancelled;
 use windlass_adapters::git::GitError;
 use windlass_model::codes::git as codes;
 use windlass_model::finding::{Finding, Findings};
-use windlass_model::stored::NotUnderstood;
+use windlass_model::release::NewerFormat;
 
 /// Does not implement `Error`, so that `?` converts every error into one.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ impl<E: Into<anyhow::Error>> From<E> for EventError {
         if error.is::<Cancelled>() {
             return Self::Retry("the worker is stopping".to_owned());
         }
-        if error.is::<NotUnderstood>() {
+        if error.is::<NewerFormat>() {
             // The event must outlast this worker's upgrade, and not become a dead letter.
             tracing::warn!(%error, "cannot continue the roll");
             return Self::Retry(format!("cannot continue the roll: {error}"));

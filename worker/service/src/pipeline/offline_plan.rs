@@ -64,5 +64,6 @@ fn assumed_state(release: &Release, now: Timestamp) -> NodeState {
         components: BTreeMap::new(),
         failed: Vec::new(),
         addresses: HeldAddresses::default(),
+        rolling_task: None,
     }
 }

@@ -2,12 +2,13 @@
 //! hold, or that it contains a change that failed.
 
 use windlass_adapters::store::{Store, StoreError};
-use windlass_engine::releases::{AppChange, ReleaseBacklog, area_of};
+use windlass_engine::releases::{AppChange, ReleaseBacklog};
 use windlass_engine::roll::history::ChangeFate;
 use windlass_model::codes::plan::QUARANTINED;
 use windlass_model::finding::{Finding, Severity};
 use windlass_model::ids::short_commit;
 use windlass_model::model;
+use windlass_model::release::area_of;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::{Blocked, Preview, RenderedFinding, Verdict, unresolved};
 

@@ -62,9 +62,10 @@ fn logs_task(facts: &HealthFacts, node: &NodeName, component: &str) -> Option<Re
 }
 
 fn task_in(release: &ReleaseMeta, component: &str) -> Option<ReleaseTask> {
-    ReleaseTask::all(release).into_iter().find(|task| {
+    let task = release.tasks.iter().find(|task| {
         task.component.as_str() == component && task.name == "logs" && task.stage.is_none()
-    })
+    });
+    task.cloned()
 }
 
 /// The agent keeps only the start of a long output. A line that was cut is dropped, because the

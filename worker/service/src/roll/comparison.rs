@@ -8,7 +8,6 @@ use std::sync::Arc;
 use tokio::sync::OnceCell;
 use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::plan::ApplicationRoll;
 use windlass_engine::regression::{
     Behaviour, Comparison, ComparisonWarning, Regression, RollBaseline, TurnScope,
 };
@@ -79,7 +78,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> ComparingExecutor<N, P> {
     /// Whether the turn could keep the owner from a worker, so that the owner's login is repeated.
     fn may_lock_out(&self, node: &NodeName) -> bool {
         let stored = self.stored.as_ref();
-        ApplicationRoll::of(&self.executor.plan).is_none()
+        self.executor.plan.application_roll.is_none()
             && stored.is_none_or(|stored| stored.may_have_worker(node))
     }
 

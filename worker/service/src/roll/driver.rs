@@ -12,7 +12,6 @@ use windlass_engine::roll::{RollEvent, RollState};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::release::Bundle;
-use windlass_model::stored::Extensible as _;
 
 use super::clock::Clock;
 use super::error::RollError;
@@ -193,7 +192,8 @@ fn fence(plan: &Plan, holder: &str) -> Fence {
 
 /// Whether this worker may carry out the plan.
 pub(super) fn fits(permit: &RollPermit, plan: &Plan) -> Result<(), RollError> {
-    plan.understood()
+    plan.format
+        .check()
         .map_err(|why| JournalError::Damaged(serde::de::Error::custom(why)))?;
     if *permit.cluster() == plan.cluster {
         return Ok(());

@@ -9,14 +9,13 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use windlass_adapters::ports::{CheckOutput, Fence, NodeError, NodeWriter, Prober};
-use windlass_engine::plan::{ApplicationRoll, Plan};
+use windlass_engine::plan::Plan;
 use windlass_engine::roll::{AttemptStatus, Hold, RollEvent, RollStep, TurnAction, attempt_status};
 use windlass_model::codes::nodes::{HOST_KEY, NODE_REFUSED, STEP_FAILED, STUCK, UNREACHABLE};
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::{NotYet, StuckReason};
 use windlass_model::release::{Bundle, Check, Release};
-use windlass_model::stored::Extensible as _;
 use windlass_render::check::{self, ProgramExit};
 use windlass_report::report::roll::action_log;
 
@@ -179,9 +178,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             return no_release(node);
         };
         let mut release = Cow::Borrowed(release);
-        if let Some(roll) = ApplicationRoll::of(&self.plan) {
-            // If it cannot be stored, the node runs all checks.
-            let _ = release.to_mut().meta.set_extension(&roll);
+        if let Some(roll) = &self.plan.application_roll {
+            release.to_mut().meta.application_roll = Some(roll.clone());
         }
         match self.nodes.stage(&self.fence, token, &release, turn).await {
             Ok(()) => RollEvent::done(node, act),
@@ -230,7 +228,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 fate: AttemptStatus::Busy,
             },
             // An application's release changes no host key, so the machine of this turn is gone.
-            Err(NodeError::HostKey { .. }) if ApplicationRoll::of(&self.plan).is_some() => {
+            Err(NodeError::HostKey { .. }) if self.plan.application_roll.is_some() => {
                 RollEvent::GivenUp { node }
             }
             Err(error) => RollEvent::NoAnswer {

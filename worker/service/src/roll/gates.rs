@@ -9,13 +9,11 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::plan::ApplicationRoll;
 use windlass_engine::roll::gate_evaluator::{GateEvaluator, GateVerdict};
 use windlass_engine::roll::{Hold, HoldPurpose, RollEvent, TurnAction};
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::reason::{CommandEnd, GateFailure, ProbeFailure};
-use windlass_model::stored::ProbeView;
 use windlass_report::report::log_excerpt::excerpt;
 
 use super::executor::StepExecutor;
@@ -54,10 +52,11 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             .iter()
             .map(|watched| (&watched.node, &watched.gate));
         let mut queues: BTreeMap<NodeName, NodeQueue> = BTreeMap::new();
-        let application = ApplicationRoll::of(&self.plan).filter(|_| hold.act == TurnAction::Soak);
+        let application = self.plan.application_roll.as_ref();
+        let application = application.filter(|_| hold.act == TurnAction::Soak);
         for group in GateGroup::all(gates) {
             let mut pace = pace_of(&group, &hold, queues.entry(group.node.clone()).or_default());
-            let single = application.as_ref().zip(group.single());
+            let single = application.zip(group.single());
             pace.is_sparse = single.is_some_and(|(roll, (_, gate))| roll.is_bystander(gate));
             let permits = match group.expects_silence() {
                 true => Arc::clone(&silent),
@@ -125,11 +124,11 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let probes = self.probes();
         if let Some(start) = self.crashes_count_from
             && let Some((index, gate)) = group.single()
-            && let ProbeView::Command { run, timeout } = ProbeView::of(&gate.probe)
+            && let Probe::Command { run, timeout } = &gate.probe
         {
             let age = self.clock.now().duration_since(start).as_secs().max(0);
             let run = format!("export WINDLASS_ROLL_SECONDS={age}; {run}");
-            let result = probes.probe_command(&group.node, &run, timeout).await;
+            let result = probes.probe_command(&group.node, &run, *timeout).await;
             return vec![(index, result)];
         }
         probes.probe_group(group).await
@@ -138,8 +137,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     /// An open connection may outlive a change that lets no new one through.
     async fn drop_old_logins(&self, hold: &Hold) {
         for watched in &hold.gates {
-            if let ProbeView::Login { node } = ProbeView::of(&watched.gate.probe) {
-                self.nodes.disconnect(&node).await;
+            if let Probe::Login { node } = &watched.gate.probe {
+                self.nodes.disconnect(node).await;
             }
         }
     }
@@ -237,13 +236,18 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Probes a gate of this node once.
     pub async fn probe(&self, node: &NodeName, gate: &Gate) -> ProbeResult {
-        match ProbeView::of(&gate.probe) {
-            ProbeView::Network(_) => self.probe_network(gate).await,
-            ProbeView::Command { run, timeout } => self.probe_command(node, run, timeout).await,
-            ProbeView::From { node, probe } => self.probe_from(&node, gate, probe).await,
-            ProbeView::Login { node } => self.probe_login(&node).await,
-            ProbeView::Instance(instance) => {
-                self.probe_instances(node, &[instance]).await.remove(0)
+        match &gate.probe {
+            Probe::Http(_)
+            | Probe::Tls { .. }
+            | Probe::Tcp { .. }
+            | Probe::Closed { .. }
+            | Probe::Dns { .. } => self.probe_network(gate).await,
+            Probe::Command { run, timeout } => self.probe_command(node, run, *timeout).await,
+            Probe::From { node, probe } => self.probe_from(node, gate, probe).await,
+            Probe::Login { node } => self.probe_login(node).await,
+            Probe::Instance(instance) => {
+                let instances = std::slice::from_ref(instance);
+                self.probe_instances(node, instances).await.remove(0)
             }
         }
     }
@@ -274,7 +278,7 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
 fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
     let is_command = group
         .single()
-        .is_some_and(|(_, gate)| matches!(ProbeView::of(&gate.probe), ProbeView::Command { .. }));
+        .is_some_and(|(_, gate)| matches!(gate.probe, Probe::Command { .. }));
     let must_hold = |index: usize| match hold.gates.get(index)?.purpose {
         HoldPurpose::Must { hold, .. } => Some(hold),
         HoldPurpose::Keep { .. } => None,
@@ -284,7 +288,7 @@ fn pace_of(group: &GateGroup, hold: &Hold, queue: &NodeQueue) -> GatePace {
         .indexes()
         .into_iter()
         .filter_map(|index| hold.gates.get(index));
-    let expects_silence = gates.all(|watched| ProbeView::of(&watched.gate.probe).is_closed_port());
+    let expects_silence = gates.all(|watched| watched.gate.probe.is_closed_port());
     // A member is taken out on the strength of these results, so they must be fresh.
     let admits_turn = hold.act == TurnAction::Before && longest.is_some();
     GatePace::new(

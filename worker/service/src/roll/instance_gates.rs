@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{InstanceBatch, PortProbe};
-use windlass_model::gate::{Gate, Probe, ProbeResult};
+use windlass_model::gate::{Gate, InstanceProbe, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
-use windlass_model::stored::{InstanceProbe, ProbeView};
 
 use super::jumped_gates::Probes;
 
@@ -39,18 +38,16 @@ impl GateGroup {
                     GroupedProbes::Single(index, Box::new(gate.clone())),
                 )
             };
-            match ProbeView::of(&gate.probe) {
-                ProbeView::Instance(probe) => {
+            match &gate.probe {
+                Probe::Instance(probe) => {
                     let of_node = instances.entry(node.clone()).or_default();
-                    of_node.push((index, probe));
+                    of_node.push((index, probe.clone()));
                 }
-                ProbeView::From { node: from, probe } => match PortProbe::of(&probe) {
-                    Some(port) => ports.entry(from).or_default().push((index, port)),
+                Probe::From { node: from, probe } => match PortProbe::of(probe) {
+                    Some(port) => ports.entry(from.clone()).or_default().push((index, port)),
                     None => singles.push(single()),
                 },
-                ProbeView::Network(_) | ProbeView::Command { .. } | ProbeView::Login { .. } => {
-                    singles.push(single());
-                }
+                _ => singles.push(single()),
             }
         }
         let instances = instances

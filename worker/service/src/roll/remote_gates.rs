@@ -29,16 +29,16 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         &self,
         node: &NodeName,
         gate: &Gate,
-        probe: Probe,
+        probe: &Probe,
     ) -> ProbeResult {
-        if let Some(port) = PortProbe::of(&probe)
+        if let Some(port) = PortProbe::of(probe)
             && let Some(result) = self.probe_ports(node, &[port]).await.pop()
         {
             return result;
         }
         let route = |to: SocketAddr| Some((node.clone(), to, format!("{to}, probed from {node}")));
         let gate = Gate {
-            probe,
+            probe: probe.clone(),
             ..gate.clone()
         };
         self.probe_relayed(gate, route).await

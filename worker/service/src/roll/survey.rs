@@ -10,10 +10,9 @@ use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::regression::RollBaseline;
 use windlass_engine::roll::{RollEvent, Survey};
-use windlass_model::gate::{Gate, ProbeResult};
+use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
-use windlass_model::stored::ProbeView;
 
 use super::executor::StepExecutor;
 use super::instance_gates::GateGroup;
@@ -30,10 +29,8 @@ const TIME_LIMIT: Duration = Duration::from_secs(15);
 const COMMAND_SECONDS: u32 = 30;
 
 fn time_limit(group: &GateGroup) -> Duration {
-    match group.single().map(|(_, gate)| ProbeView::of(&gate.probe)) {
-        Some(ProbeView::Command { .. }) => {
-            TIME_LIMIT + Duration::from_secs(COMMAND_SECONDS.into()) * 2
-        }
+    match group.single().map(|(_, gate)| &gate.probe) {
+        Some(Probe::Command { .. }) => TIME_LIMIT + Duration::from_secs(COMMAND_SECONDS.into()) * 2,
         _ => TIME_LIMIT,
     }
 }
@@ -101,12 +98,12 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 
     /// `None` if the command takes longer than a survey may wait.
     async fn probe_once(&self, node: &NodeName, gate: &Gate) -> Option<ProbeResult> {
-        let ProbeView::Command { run, timeout } = ProbeView::of(&gate.probe) else {
+        let Probe::Command { run, timeout } = &gate.probe else {
             return Some(self.probes().probe(node, gate).await);
         };
         let (ok, seen) = match self
             .nodes
-            .run(node, run, timeout.min(COMMAND_SECONDS))
+            .run(node, run, COMMAND_SECONDS.min(*timeout))
             .await
         {
             Ok((None, _)) => return None,

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep_until};
 use windlass_adapters::ports::{NodeWriter, Prober};
-use windlass_engine::plan::Plan;
+use windlass_engine::plan::{GatedSite, Plan, TrafficGate};
 use windlass_engine::roll::{Hold, RollEvent};
 use windlass_engine::traffic::{
-    CountQuery, EdgeCount, GatedSite, SoakReading, SoakStep, TrafficGate, TrafficSoak, TurnNodes,
+    CountQuery, EdgeCount, SoakReading, SoakStep, TrafficSoak, TurnNodes,
 };
+use windlass_model::gate::Probe;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::model::regressions::RegressionId;
 use windlass_model::release::Bundle;
-use windlass_model::stored::ProbeView;
 use windlass_report::report::traffic::{awaited, soak_failure};
 
 use super::application_log::last_error_script;
@@ -61,17 +61,18 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         hold: &Hold,
         pending: &BTreeSet<NodeName>,
     ) -> Result<BTreeMap<NodeName, String>, Box<RollEvent>> {
-        let Some(gate) = TrafficGate::of(&self.plan).filter(|_| hold.at_least > 0) else {
+        let gate = self.plan.traffic_gate.as_ref();
+        let Some(gate) = gate.filter(|_| hold.at_least > 0) else {
             return Ok(BTreeMap::new());
         };
         let began = Instant::now();
         let nodes = TurnNodes::new(&self.plan, &hold.node, pending);
         let deadline = self.plan.timing.healthy_deadline;
         let age = || u32::try_from(began.elapsed().as_secs()).unwrap_or(u32::MAX);
-        let mut soak = TrafficSoak::new(&gate, nodes, hold.at_least, deadline);
+        let mut soak = TrafficSoak::new(gate, nodes, hold.at_least, deadline);
         let mut counting = Counting {
             executor: self,
-            gate: &gate,
+            gate,
             failed: BTreeSet::new(),
             uncounted: BTreeMap::new(),
             until: BTreeMap::new(),
@@ -120,10 +121,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let changed = BTreeSet::from_iter(changes.map(|change| &change.component));
         let (probes, mut results) = (self.probes(), Vec::new());
         for watched in &hold.gates {
-            let is_command = matches!(
-                ProbeView::of(&watched.gate.probe),
-                ProbeView::Command { .. }
-            );
+            let is_command = matches!(watched.gate.probe, Probe::Command { .. });
             if is_command && !changed.contains(&watched.gate.component) {
                 results.push(probes.probe(&watched.node, &watched.gate));
             }

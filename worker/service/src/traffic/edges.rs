@@ -10,7 +10,7 @@ use windlass_engine::traffic::{CountLoss, CountQuery, EdgeCount, TrafficSlot, ne
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::reason::CommandEnd;
-use windlass_render::render::RequestCounter;
+use windlass_model::release::RequestCounter;
 
 /// Seconds for a count, and one more for each so many seconds that it covers.
 const SECONDS: u32 = 15;
@@ -58,7 +58,8 @@ pub(crate) struct CountedPage {
 impl<'a> CountingEdge<'a> {
     pub(crate) fn all(observed: &'a Observed) -> impl Iterator<Item = Self> {
         observed.nodes.keys().filter_map(|node| {
-            let counter = RequestCounter::of(observed.state(node)?.current.as_ref()?)?;
+            let release = observed.state(node)?.current.as_ref()?;
+            let counter = release.request_counter.clone()?;
             Some(Self { node, counter })
         })
     }

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use windlass_engine::observed::Observed;
-use windlass_engine::plan::{self, ApplicationRoll, Input, Outline, Plan};
+use windlass_engine::plan::{self, Input, Outline, Plan};
 use windlass_engine::regression::{Behaviour, Comparison, MachineFacts, TurnScope};
 use windlass_model::model;
 use windlass_model::release::Bundle;
@@ -48,7 +48,7 @@ pub(super) fn plan(old: &Bundle, new: &Repository) -> (Plan, Bundle) {
 }
 
 fn is_application_roll(old: &Bundle, new: &Repository) -> bool {
-    ApplicationRoll::of(&plan(old, new).0).is_some()
+    plan(old, new).0.application_roll.is_some()
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn no_component_makes_an_ordinary_roll_of_a_new_tag() {
     let plan = plan(&old.bundle(), &new).0;
     let changes = plan.turns.values().flat_map(|turn| &turn.changes);
     let paths = Vec::from_iter(changes.map(|file| file.path.as_str()));
-    assert!(ApplicationRoll::of(&plan).is_some(), "{paths:?}");
+    assert!(plan.application_roll.is_some(), "{paths:?}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Which changes visitors' failures may hold back.
 
-use windlass_engine::traffic::TrafficGate;
+use windlass_engine::plan::TrafficGate;
 use windlass_model::model;
 
 use super::FILE;

@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use tempfile::TempDir;
 use tokio::net::{TcpSocket, TcpStream};
-use windlass_model::gate::{GateScope, Probe};
+use windlass_model::gate::{GateScope, Probe, WatchOptions};
 
 use super::*;
 
@@ -77,6 +77,7 @@ fn gate(probe: Probe) -> Gate {
         scope: GateScope::Node,
         needs: Vec::new(),
         before: false,
+        watch: WatchOptions::default(),
     }
 }
 

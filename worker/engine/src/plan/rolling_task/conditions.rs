@@ -8,7 +8,6 @@ use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::{Model, Policy};
 use windlass_model::release::STATE_SECONDS;
-use windlass_model::stored::ProbeView;
 use windlass_render::component::Components;
 
 use crate::members::{AnswerWord, Machines, StoredNote};
@@ -183,12 +182,12 @@ impl TurnConditions {
 
     /// With one more for services that have no gate of their own.
     pub fn gates_after_turn(&self, observed: &Observed, node: &NodeName) -> Vec<Gate> {
-        let probe = ProbeView::Command {
-            run: UNITS_RUN,
+        let probe = Probe::Command {
+            run: UNITS_RUN.to_owned(),
             timeout: STATE_SECONDS,
         };
         let mut gates = self.gates(observed, node);
-        gates.extend(own_gate("the units run again", node, probe.stored()));
+        gates.extend(own_gate("the units run again", node, probe));
         gates
     }
 
@@ -210,7 +209,7 @@ impl TurnConditions {
             own_gate(
                 &format!("site {site} at {address}"),
                 node,
-                ProbeView::Instance(request.to(address)).stored(),
+                Probe::Instance(request.to(address)),
             )
             .filter(|_| probed.contains(&(request.host.as_str(), request.path.as_str())))
         };

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use windlass_model::ids::NodeName;
-use windlass_model::release::{Command, ReleaseMeta, ReleaseTask};
+use windlass_model::release::{Command, ReleaseMeta};
 use windlass_render::component::bind_arguments;
 use windlass_render::render::shell_quote;
 
@@ -54,13 +54,16 @@ impl RollingRequest {
         for (index, (phase, kind, command)) in steps.enumerate() {
             let about = format!("{kind} {} {}", command.timeout, command.label);
             files.push(line(&format!("{phase}/{index:05}.about"), &about));
-            files.push(line(&format!("{phase}/{index:05}.sh"), &command.run));
+            files.push(line(
+                &format!("{phase}/{index:05}.sh"),
+                &command.run.to_string(),
+            ));
         }
         Some(files)
     }
 
     fn command(&self, release: &ReleaseMeta) -> Option<Command> {
-        let mut tasks = ReleaseTask::all(release).into_iter();
+        let mut tasks = release.tasks.iter();
         let task = tasks.find(|task| task.turn && task.id() == self.task)?;
         let words = Vec::from_iter(self.words.iter().map(|word| shell_quote(word)));
         let mut run = format!("set -- {}\n", words.join(" "));
@@ -69,9 +72,9 @@ impl RollingRequest {
         }
         Some(Command {
             label: format!("{} {}", task.component, task.name),
-            run: run + &task.run,
+            run: (run + &task.run).into(),
             timeout: task.timeout.unwrap_or_default(),
-            component: task.component,
+            component: task.component.clone(),
         })
     }
 }

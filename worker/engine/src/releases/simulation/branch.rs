@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::releases::{BranchHistory, RolledFiles};
+use windlass_model::release::RolledFiles;
+
+use crate::releases::BranchHistory;
 
 pub(super) const APPS: [&str; 2] = ["shop", "wiki"];
 pub(super) const FOLDERS: [&str; 2] = ["stacks/shop/", "stacks/wiki/"];

@@ -1,9 +1,10 @@
 //! Three nodes, of which one may be away.
 
 use windlass_model::ids::Digest;
+use windlass_model::release::RolledFiles;
 
 use super::branch::Tree;
-use crate::releases::{NodeReleases, PlannedTurns, ReleaseRecord, RolledFiles};
+use crate::releases::{NodeReleases, PlannedTurns, ReleaseRecord};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Content {

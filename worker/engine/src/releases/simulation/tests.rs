@@ -1,13 +1,15 @@
 use std::ops::Range;
 use std::thread;
 
+use windlass_model::release::RolledFiles;
+
 use super::branch::CLUSTER;
 use super::checks::{Violation, play};
 use super::script;
 use super::world::{Bug, World};
 use crate::follower::ReleaseOutcome::{Failed, Live};
 use crate::follower::ReleaseStage::Released;
-use crate::releases::{AppChange, LeftOutReason, RollCause, RolledFiles, choices};
+use crate::releases::{AppChange, LeftOutReason, RollCause, choices};
 
 const HISTORIES: u64 = 10_000;
 

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use windlass_model::ids::Digest;
+use windlass_model::release::RolledFiles;
 
 use super::branch::{APPS, Branch, FOLDERS, Tree, position};
 use super::nodes::{Content, Nodes};
@@ -13,8 +14,8 @@ use crate::follower::{
 };
 use crate::releases::{
     ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason, ReleaseEvidence, ReleaseRecord,
-    ReleaseState, ReportSummary, ReportedResult, RollCause, RollChoice, RollPurpose, RolledFiles,
-    TrialVerdict, choices,
+    ReleaseState, ReportSummary, ReportedResult, RollCause, RollChoice, RollPurpose, TrialVerdict,
+    choices,
 };
 
 const POLL: Duration = Duration::from_secs(10);

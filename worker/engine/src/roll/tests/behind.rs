@@ -2,7 +2,6 @@
 
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::model::{example, load};
-use windlass_model::stored::ProbeView;
 
 use super::*;
 use crate::members::Machines;
@@ -59,14 +58,14 @@ fn take_offline(fixture: &mut PlanFixture, name: &str) {
 }
 
 fn closed_from(origin: &str, address: &str) -> Gate {
-    let remote = ProbeView::From {
+    let remote = Probe::From {
         node: node(origin),
-        probe: Probe::Closed {
+        probe: Box::new(Probe::Closed {
             connect: address.parse().unwrap(),
-        },
+        }),
     };
     Gate {
-        probe: remote.stored(),
+        probe: remote,
         needs: vec![node(origin)],
         ..gate("closed", "x")
     }

@@ -147,7 +147,7 @@ fn the_stack_that_a_failed_action_names_comes_first() {
     turn.forward = vec![windlass_model::release::Command {
         component: turn.changes[0].component.clone(),
         label: "switch".to_owned(),
-        run: String::new(),
+        run: "".into(),
         timeout: 1,
     }];
     for seen in [

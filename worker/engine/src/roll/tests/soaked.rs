@@ -1,7 +1,6 @@
 //! A soak that is postponed is made up for in the last turn.
 
 use windlass_model::gate::Probe;
-use windlass_model::stored::Extensible as _;
 
 use super::{Roll, plan};
 use crate::plan::fixtures::node;
@@ -38,7 +37,7 @@ fn a_node_soaks_in_its_own_turn_or_in_the_last() {
         nodes: [node("a")].into(),
         until: vec![node("b")],
     };
-    plan.set_extension(&postponed).unwrap();
+    plan.postponed_soaks = postponed;
     assert_eq!(soaks(&plan), [(0, Some(0)), (10, Some(10))]);
 }
 
@@ -59,7 +58,7 @@ fn only_a_postponed_soak_leaves_out_the_commands_of_other_nodes() {
             nodes: [node(postponed)].into(),
             until: Vec::new(),
         };
-        plan.set_extension(&postponed).unwrap();
+        plan.postponed_soaks = postponed;
         let (mut roll, mut probed) = (Roll::new(plan), Vec::new());
         while let Some(step) = roll.next().first()
             && let Some((name, act)) = step.node().zip(step.act())

@@ -6,10 +6,10 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::traffic::TrafficPolicy;
 
 use super::world::{ROLL_START, World};
+use crate::plan::{GatedSite, TrafficGate};
 use crate::traffic::{
-    CountQuery, EdgeCount, GatedSite, ReleaseResult, Resolution, SiteRelease, SiteWatch,
-    SoakReading, SoakStep, TrafficGate, TrafficIncident, TrafficSlot, TrafficSoak, TurnNodes,
-    WatchInput, next_page,
+    CountQuery, EdgeCount, ReleaseResult, Resolution, SiteRelease, SiteWatch, SoakReading,
+    SoakStep, TrafficIncident, TrafficSlot, TrafficSoak, TurnNodes, WatchInput, next_page,
 };
 
 /// The defaults of `min_healthy_time` and `healthy_deadline`.

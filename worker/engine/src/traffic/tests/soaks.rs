@@ -2,9 +2,8 @@ use std::collections::BTreeMap;
 
 use super::count;
 use crate::plan::fixtures::node;
-use crate::traffic::{
-    EdgeCount, GatedSite, SoakReading, SoakStep, TrafficGate, TrafficSoak, TurnNodes,
-};
+use crate::plan::{GatedSite, TrafficGate};
+use crate::traffic::{EdgeCount, SoakReading, SoakStep, TrafficSoak, TurnNodes};
 
 const WORKED: &str = "2 - POST /orders/* 200 0";
 const FAILS: &str = "1 vps1 POST /orders/* 0 4";

@@ -169,6 +169,7 @@ fn everywhere(text: &str) -> Preview {
         nodes: vec![node("vps1")],
         component: "haproxy".parse().unwrap(),
         part: Part::Apply,
+        is_task: false,
         label: text.to_owned(),
         runs: true,
         kind: ChangeKind::Replace,

@@ -192,6 +192,7 @@ fn with_a_command(mut preview: Preview) -> Preview {
         nodes: vec![node("vps1"), node("vps2")],
         component: "haproxy".parse().unwrap(),
         part: Part::Apply,
+        is_task: false,
         label: "reload haproxy".to_owned(),
         runs: true,
         kind: ChangeKind::Replace,

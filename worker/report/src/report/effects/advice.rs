@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use windlass_engine::effects::PublicChange;
-use windlass_engine::stored::EffectsView;
 
 use super::fact::fill;
 use super::lasting::{another, lasting};
@@ -25,9 +24,8 @@ pub fn advice(changes: &[PublicChange]) -> Vec<Step> {
 
 /// Without `keeps_serving`, the commit itself stops an old address, so nobody can keep it running.
 pub(crate) fn advice_for(changes: &[PublicChange], keeps_serving: bool) -> Vec<Step> {
-    let view = EffectsView::of(changes);
-    let sets = changed_sets(&view);
-    let sites = SiteChanges::new(&view.effects);
+    let sets = changed_sets(changes);
+    let sites = SiteChanges::new(changes);
     let mail = sets
         .iter()
         .filter(|((purpose, _), _)| *purpose == RecordUse::Mail);

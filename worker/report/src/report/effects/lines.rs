@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_engine::effects::{PublicChange, PublicThing, ShownChange, ShownChangeKind};
-use windlass_engine::stored::EffectsView;
 use windlass_model::collect::CollectMap as _;
 
 use super::lasting::lasting;
@@ -30,9 +29,8 @@ struct Row {
 /// "+ port  5432/tcp  from everywhere". Removed ones first, at most `most`, then a line that counts
 /// the rest. What components show stands above, with a limit of its own.
 pub fn lines(changes: &[PublicChange], most: usize) -> Vec<String> {
-    let view = EffectsView::of(changes);
-    let mut lines = shown_lines(&view.shows, most);
-    lines.extend(table(&view.effects, most));
+    let mut lines = shown_lines(&ShownChange::among(changes), most);
+    lines.extend(table(changes, most));
     lines
 }
 
@@ -111,7 +109,7 @@ fn rows(changes: &[PublicChange]) -> Vec<Row> {
     for change in changes {
         let known = value(change).and_then(|(value, ttl)| Some((value, ttl, staying.get(&value)?)));
         match known {
-            None => rows.push(row(change)),
+            None => rows.extend(row(change)),
             Some(((rtype, name, _), ttl, old)) if change.added && told.insert((rtype, name)) => {
                 rows.push(Row {
                     added: true,
@@ -126,7 +124,8 @@ fn rows(changes: &[PublicChange]) -> Vec<Row> {
     rows
 }
 
-fn row(change: &PublicChange) -> Row {
+/// `None` for what components show, which is not part of the table.
+fn row(change: &PublicChange) -> Option<Row> {
     let (kind, name, value) = match &change.what {
         PublicThing::Site { url } => ("site", url, String::new()),
         PublicThing::Record {
@@ -141,13 +140,14 @@ fn row(change: &PublicChange) -> Row {
             let hosts = Text::list(hosts, MOST_HOSTS).plain();
             ("cert", name, format!("for {hosts}"))
         }
+        PublicThing::Shown(_) => return None,
     };
-    Row {
+    Some(Row {
         added: change.added,
         kind: kind.to_owned(),
         name: clean(name),
         value,
-    }
+    })
 }
 
 fn cut(value: &str) -> String {

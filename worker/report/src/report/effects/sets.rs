@@ -3,8 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_engine::effects::PublicThing;
-use windlass_engine::stored::EffectsView;
+use windlass_engine::effects::{PublicChange, PublicThing};
 
 /// What records are for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,9 +67,9 @@ impl<'a> SetChange<'a> {
     }
 }
 
-pub(super) fn changed_sets(view: &EffectsView) -> ChangedSets<'_> {
+pub(super) fn changed_sets(changes: &[PublicChange]) -> ChangedSets<'_> {
     let mut sets = ChangedSets::new();
-    for change in &view.effects {
+    for change in changes {
         let PublicThing::Record {
             rtype,
             name,

@@ -9,10 +9,8 @@ mod forged;
 use windlass_engine::members::{Answer, ComponentLook, JobKind, Machines, Wait};
 use windlass_engine::observed::{DueMark, NodeObservation, Observed, UnusableRelease};
 use windlass_engine::plan::fixtures::{self, member, node, now, says};
-use windlass_engine::stored::set_rolling_task;
 use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::stored::{Extensible as _, Extension, WatchView};
 
 use crate::report;
 
@@ -121,16 +119,9 @@ fn only_the_three_words_with_their_keys_are_answers() {
 
 #[test]
 fn a_member_with_a_newer_release_is_not_taken_for_lost() {
-    #[derive(serde::Serialize, serde::Deserialize)]
-    struct Newer(u8);
-    impl Extension for Newer {
-        const NAME: &str = "newer";
-        const VERSION: u32 = 1;
-        const REQUIRED: bool = true;
-    }
     let mut state = Scene::new(IN).observed.state(&node("c")).unwrap().clone();
     let release = state.current.as_mut().unwrap();
-    release.set_extension(&Newer(1)).unwrap();
+    release.format.0 += 1;
     let newer = UnusableRelease::of(&state).unwrap().to_string();
     for (why, acts) in [("another host key", true), (newer.as_str(), false)] {
         let scene = |said| {
@@ -243,7 +234,7 @@ fn deferred_actions_wait_for_a_rolling_task_but_members_start() {
     assert_eq!(scene.due(true).len(), 1);
     for seen in scene.observed.nodes.values_mut() {
         if let NodeObservation::State(state) = seen {
-            set_rolling_task(state, "upgrades.now");
+            state.rolling_task = Some("upgrades.now".to_owned());
         }
     }
     scene.say(["in id=x", "in id=x", "out id=x"]);
@@ -299,12 +290,11 @@ fn links_count_only_in_the_members_mesh_and_to_those_that_are_in() {
     let mesh = |name: &str| {
         let mut mesh = fixtures::component(name, &[]);
         for (peer, link) in [("b", true), ("c", true), ("b", false)] {
-            let mut watch = WatchView::default();
-            watch.options.link = link;
             let mut gate = fixtures::gate(&format!("{name} to {peer}"), name);
             gate.needs = vec![node(peer)];
+            gate.watch.link = link;
             gate.probe = Probe::Command {
-                run: watch.script("ping"),
+                run: "ping".to_owned(),
                 timeout: 5,
             };
             mesh.watch.push(gate);

@@ -6,9 +6,9 @@ use windlass_adapters::git::GitError;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::releases::{
-    AppChange, BranchHistory, EarlierFiles, LeftOutReason, NodeReleases, ReleaseRecord,
-    ReleaseState, RolledFiles, area_of,
+    AppChange, BranchHistory, LeftOutReason, NodeReleases, ReleaseRecord, ReleaseState,
 };
+use windlass_model::release::{EarlierFiles, RolledFiles, area_of};
 
 const NOTE: &str = "failed-releases";
 

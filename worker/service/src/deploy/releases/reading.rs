@@ -8,12 +8,11 @@ use windlass_adapters::git::GitError;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::ports::NodeWriter;
 use windlass_engine::observed::Observed;
-use windlass_engine::releases::{
-    NodeReleases, ReleaseRecord, ReleaseState, RolledFiles, is_credible,
-};
+use windlass_engine::releases::{NodeReleases, ReleaseRecord, ReleaseState, is_credible};
 use windlass_engine::stored::{RECORD_NAME, node_releases, record_bytes, stored_record};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
+use windlass_model::release::RolledFiles;
 
 use super::notes;
 

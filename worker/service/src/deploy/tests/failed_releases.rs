@@ -168,7 +168,7 @@ async fn upgrade_with_notes(name_the_commit: bool) {
     let (rolled, source) = (commit(&world, "wiki:good2"), &world.deploy.pipeline.source);
     assert_eq!(outcome(&world, EventKind::Moved).await, "rolled out");
     world.fleet.lose_records();
-    world.fleet.lose_extensions();
+    world.fleet.lose_rolled_files();
     source.cache(&rolled, &files);
     source.cache(
         "failed-releases",

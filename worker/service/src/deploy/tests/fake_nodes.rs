@@ -23,7 +23,6 @@ use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_model::model::{JumpedAddress, Model};
 use windlass_model::release::{Questions, Release, ReleaseComponent, ReleaseMeta};
-use windlass_model::stored::{Extensible as _, Extension};
 
 use crate::deploy::fleet::Fleet;
 
@@ -100,10 +99,9 @@ impl Memory {
     }
 
     /// As 0.5.0 has left its releases.
-    pub(super) fn lose_extensions(&self) {
+    pub(super) fn lose_rolled_files(&self) {
         for node in self.inside().nodes.values_mut() {
-            let sources = &mut node.current.as_mut().unwrap().sources;
-            sources.retain(|path, _| !path.starts_with('\0'));
+            node.current.as_mut().unwrap().rolled_files = None;
         }
     }
 
@@ -160,10 +158,10 @@ impl Memory {
     }
 
     /// As if a later version had rolled the node's release.
-    pub(super) fn extend_release(&self, node: &str, extension: &impl Extension) {
+    pub(super) fn edit_release(&self, node: &str, edit: impl FnOnce(&mut ReleaseMeta)) {
         let mut inside = self.inside();
         let release = inside.nodes.get_mut(node).unwrap().current.as_mut();
-        release.unwrap().set_extension(extension).unwrap();
+        edit(release.unwrap());
     }
 
     /// Restores earlier holders at the same fence.
@@ -249,6 +247,7 @@ impl NodeReader for Memory {
             components: node.components.clone(),
             failed: node.failed.clone(),
             addresses: HeldAddresses::default(),
+            rolling_task: None,
         })
     }
 

@@ -21,7 +21,6 @@ use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{Digest, NodePath};
 use windlass_model::model::JumpedAddress;
 use windlass_model::release::{Questions, Release, ReleaseComponent};
-use windlass_model::stored::ScriptView;
 
 use super::*;
 
@@ -197,10 +196,9 @@ impl NodeReader for World {
         let mut components = COMPONENTS.map(member);
         components[2].needs = vec![components[0].name.clone()];
         for members in components.iter_mut().filter_map(|it| it.members.as_mut()) {
-            let mut script = ScriptView::of(&members.state);
-            script.directives.parallel = true;
-            script.directives.parallel_bootstrap = true;
-            (members.state, members.settle) = (script.stored(), 0);
+            members.state.directives.parallel = true;
+            members.state.directives.parallel_bootstrap = true;
+            members.settle = 0;
         }
         let release = fixtures::release(name.as_str(), "c", &[], components.into(), Vec::new());
         let mut state = fixtures::state(Some(&release));

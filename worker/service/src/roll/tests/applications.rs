@@ -10,8 +10,6 @@ use windlass_engine::plan::fixtures::{self, PlanFixture};
 use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::release::{Check, CheckOn, Release};
-use windlass_model::stored::Extensible as _;
-use windlass_render::render::ApplicationFiles;
 
 use super::fixture::RollFixture;
 use super::fleet::Fleet;
@@ -72,9 +70,8 @@ fn release(name: &str, (image, rules): (&str, &str), member: &str) -> Release {
         ("/etc/rules", "firewall", rules),
     ];
     let mut release = fixtures::release(name, image, &files, components.collect(), gates.into());
-    let offered: ApplicationFiles =
+    release.meta.application_files =
         serde_json::from_str(r#"[{"prefix": "/etc/stacks/"}]"#).unwrap();
-    release.meta.set_extension(&offered).unwrap();
     release
 }
 

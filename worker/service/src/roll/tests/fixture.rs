@@ -12,12 +12,16 @@ use tokio_util::sync::CancellationToken;
 use windlass_adapters::store::{Store, StoreError};
 use windlass_engine::observed::{AttemptPhase, HeldAddresses, NodeState};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{KnownGates, OnFailure, OnNewerCommit, Plan, Timing, Turn};
+use windlass_engine::plan::{
+    KnownGates, OnFailure, OnNewerCommit, Plan, PostponedSoaks, Timing, Turn,
+};
 use windlass_engine::roll::JournalEntry;
 use windlass_model::finding::Findings;
-use windlass_model::gate::{Gate, GateScope, HttpLeeway, HttpProbe, Probe};
+use windlass_model::gate::{Gate, GateScope, HttpLeeway, HttpProbe, Probe, WatchOptions};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName};
-use windlass_model::release::{Bundle, Command, Release, ReleaseComponent, ReleaseMeta};
+use windlass_model::release::{
+    Bundle, Command, FormatVersion, Release, ReleaseComponent, ReleaseMeta,
+};
 
 use super::fleet::Fleet;
 use super::probes::Probes;
@@ -46,7 +50,7 @@ fn command(label: &str) -> Command {
     Command {
         component: component(),
         label: label.to_owned(),
-        run: "true".to_owned(),
+        run: "true".into(),
         timeout: 10,
     }
 }
@@ -68,14 +72,10 @@ fn release(name: &str, content: &str) -> Release {
     };
     Release {
         meta: ReleaseMeta {
-            cluster: cluster(),
-            node: node(name),
             digest: Digest::of(format!("{name} {content}").as_bytes()),
             commit: content.to_owned(),
-            files: BTreeMap::new(),
             components: vec![part],
-            gates: Vec::new(),
-            sources: BTreeMap::new(),
+            ..ReleaseMeta::empty(cluster(), node(name))
         },
         contents: BTreeMap::new(),
     }
@@ -98,6 +98,7 @@ fn gate(name: &str) -> Gate {
         scope: GateScope::Node,
         needs: Vec::new(),
         before: false,
+        watch: WatchOptions::default(),
     }
 }
 
@@ -208,6 +209,7 @@ impl RollFixture {
                 components: BTreeMap::new(),
                 failed: Vec::new(),
                 addresses: HeldAddresses::default(),
+                rolling_task: None,
             };
             (node(name), state)
         };
@@ -251,6 +253,12 @@ impl RollFixture {
             on_failure: self.on_failure,
             on_newer_commit: self.on_newer_commit,
             fence: 1000,
+            format: FormatVersion::default(),
+            branch_head: None,
+            application_roll: None,
+            postponed_soaks: PostponedSoaks::default(),
+            traffic_gate: None,
+            baseline: None,
         }
     }
 

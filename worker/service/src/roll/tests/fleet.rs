@@ -14,10 +14,10 @@ use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter};
 use windlass_engine::members::Job;
 use windlass_engine::observed::{Attempt, AttemptPhase, DueMark, Found, NodeState, StateReply};
-use windlass_engine::plan::{ApplicationRoll, Turn};
+use windlass_engine::plan::Turn;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
 use windlass_model::model::JumpedAddress;
-use windlass_model::release::{Questions, Release, ReleaseComponent};
+use windlass_model::release::{ApplicationRoll, Questions, Release, ReleaseComponent};
 
 use super::node::{Fault, Node, failed, fenced, mine, refused, unreachable};
 use crate::roll::outage_watch::UPTIME;

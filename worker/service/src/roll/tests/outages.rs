@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use tokio::time::{Duration, Instant, sleep};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{ApplicationRoll, Plan};
+use windlass_engine::plan::Plan;
 use windlass_engine::releases::TrialVerdict;
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::reason::RollbackReason;
-use windlass_model::stored::{Extensible as _, ProbeView};
+use windlass_model::release::ApplicationRoll;
 
 use super::fixture::{RollFixture, node};
 use super::node::Fault;
@@ -18,7 +18,7 @@ fn of_application(mut plan: Plan) -> Plan {
         components: ["stacks".parse().unwrap()].into(),
         tunnels: vec!["wireguard".parse().unwrap()],
     };
-    plan.set_extension(&roll).unwrap();
+    plan.application_roll = Some(roll);
     plan
 }
 
@@ -71,7 +71,7 @@ async fn a_commit_that_may_have_cut_the_node_off_is_quarantined() {
         let mut plan = world.plan();
         let gates = &mut plan.turns.get_mut(&node("a")).unwrap().gates;
         let login = Gate {
-            probe: ProbeView::Login { node: node("c") }.stored(),
+            probe: Probe::Login { node: node("c") },
             ..gates[0].clone()
         };
         gates.extend(is_jump.then_some(login));

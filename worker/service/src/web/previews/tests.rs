@@ -28,6 +28,7 @@ fn command(text: &str) -> CommandDiff {
         nodes: vec!["vps1".parse().unwrap()],
         component: "haproxy".parse().unwrap(),
         part: Part::Apply,
+        is_task: false,
         label: text.to_owned(),
         runs: true,
         kind: ChangeKind::Replace,

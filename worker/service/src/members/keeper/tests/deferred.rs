@@ -1,8 +1,8 @@
 //! How long deferred actions wait for their gates and for each other.
 
 use windlass_engine::observed::DueMark;
+use windlass_model::gate::Probe;
 use windlass_model::reason::NotYet;
-use windlass_model::stored::ProbeView;
 
 use super::*;
 
@@ -24,11 +24,10 @@ pub(super) fn status(node: &NodeName, recorded: &Recorded) -> NodeState {
         ..fixtures::component(name, &[])
     });
     let gates = NAMES.map(|name| Gate {
-        probe: ProbeView::Command {
-            run: &format!("probe {name}"),
+        probe: Probe::Command {
+            run: format!("probe {name}"),
             timeout: 5,
-        }
-        .stored(),
+        },
         ..fixtures::gate(name, name)
     });
     let release = fixtures::release(node.as_str(), "c", &[], components.into(), gates.into());

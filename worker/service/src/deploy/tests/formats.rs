@@ -1,9 +1,8 @@
-//! A worker meets releases and plans that a later version has extended.
+//! A worker meets releases and plans that a later version has written.
 
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_engine::members::{ComponentLook, JobKind, Machines};
@@ -12,7 +11,7 @@ use windlass_engine::plan::rolling_task::{Obstacle, RollingRequest, TurnConditio
 use windlass_engine::roll::TurnMessage;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_model::stored::{Extensible as _, Extension};
+use windlass_model::release::FormatVersion;
 use windlass_render::component::Components;
 
 use super::buttons::rollback;
@@ -21,16 +20,8 @@ use crate::pipeline::error::EventError;
 use crate::roll::rolling_task::{RollingClient, RollingDriver, RollingProgress, RollingSupervisor};
 use crate::roll::{Journal as _, StoreJournal, observe};
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Pause<const REQUIRED: bool>(u32);
-
-impl<const REQUIRED: bool> Extension for Pause<REQUIRED> {
-    const NAME: &'static str = "pause";
-    const VERSION: u32 = 1;
-    const REQUIRED: bool = REQUIRED;
-}
-
-const REFUSAL: &str = "is unknown to this version; upgrade Windlass";
+const NEWER: FormatVersion = FormatVersion(2);
+const REFUSAL: &str = "is too new for this version; upgrade Windlass";
 
 struct Unattended;
 
@@ -42,10 +33,10 @@ impl RollingSupervisor for Unattended {
     }
 }
 
-/// Rolls the first commit, then gives the release on `two` a required extension.
-async fn roll_and_extend(world: &DeployFixture) -> Arc<Model> {
+/// Rolls the first commit, then gives the release on `two` a newer format.
+async fn roll_and_raise_format(world: &DeployFixture) -> Arc<Model> {
     let rolled = world.run(EventKind::Moved).await.unwrap();
-    world.fleet.extend_release("two", &Pause::<true>(5));
+    world.fleet.edit_release("two", |it| it.format = NEWER);
     world
         .deploy
         .pipeline
@@ -63,12 +54,6 @@ fn message(turn: &Event) -> TurnMessage {
     serde_json::from_value(turn.data.clone().unwrap()).unwrap()
 }
 
-fn extended(turn: &Event, extension: &impl Extension) -> Event {
-    let mut message = message(turn);
-    message.plan.set_extension(extension).unwrap();
-    turn.clone().with(json!(message))
-}
-
 fn assert_stays_queued(error: &EventError) {
     assert!(
         matches!(error, EventError::Retry(why) if why.contains(REFUSAL)),
@@ -77,10 +62,10 @@ fn assert_stays_queued(error: &EventError) {
 }
 
 #[tokio::test]
-async fn a_required_one_on_a_node_stops_rolls_and_rollbacks() {
+async fn a_newer_format_on_a_node_stops_rolls_and_rollbacks() {
     let world = DeployFixture::new();
     let rolled = world.run(EventKind::Moved).await.unwrap();
-    world.fleet.extend_release("two", &Pause::<true>(5));
+    world.fleet.edit_release("two", |it| it.format = NEWER);
     let before = (world.fleet.commits(), world.fleet.fences());
     world.app("second", "good", "1m");
     world.commit("Second");
@@ -96,38 +81,28 @@ async fn a_required_one_on_a_node_stops_rolls_and_rollbacks() {
 }
 
 #[tokio::test]
-async fn an_optional_one_on_a_node_neither_causes_nor_stops_a_roll() {
-    let world = DeployFixture::new();
-    world.run(EventKind::Moved).await;
-    world.fleet.extend_release("two", &Pause::<false>(5));
-    world.run(EventKind::Asked).await;
-    assert_eq!(world.fleet.activations().len(), 2);
-    world.app("second", "good", "1m");
-    world.commit("Second");
-    world.run(EventKind::Moved).await;
-    assert_eq!(world.fleet.activations().len(), 4);
-}
-
-#[tokio::test]
-async fn a_queued_turn_is_refused_with_a_required_one_and_passes_an_optional_one_on() {
+async fn a_queued_turn_is_refused_with_a_newer_format_and_taken_with_an_unknown_field() {
     let world = DeployFixture::new();
     let (turn, worker) = (first_turn(&world).await, world.another("earlier"));
     let fences = world.fleet.fences();
-    let refused = worker.run(&extended(&turn, &Pause::<true>(5))).await;
+    let mut newer = message(&turn);
+    newer.plan.format = NEWER;
+    let refused = worker.run(&turn.clone().with(json!(newer))).await;
     assert_stays_queued(&refused.unwrap_err());
     assert_eq!(world.fleet.fences(), fences);
 
-    let taken = worker.run(&extended(&turn, &Pause::<false>(5))).await;
-    let next = message(&taken.unwrap().then.unwrap());
-    assert_eq!(next.plan.extension(), Ok(Some(Pause::<false>(5))));
+    let mut data = json!(message(&turn));
+    data["plan"]["later"] = json!(5);
+    let taken = worker.run(&turn.clone().with(data)).await;
+    assert!(taken.unwrap().then.is_some());
     assert_eq!(world.fleet.activations(), ["one"]);
 }
 
 #[tokio::test]
-async fn an_unfinished_roll_with_a_required_one_stays_in_the_journal() {
+async fn an_unfinished_roll_with_a_newer_format_stays_in_the_journal() {
     let world = DeployFixture::new();
     let mut plan: Plan = message(&first_turn(&world).await).plan;
-    plan.set_extension(&Pause::<true>(5)).unwrap();
+    plan.format = NEWER;
     let journal = StoreJournal::new(world.deploy.store.clone());
     journal.begin(&plan).await.unwrap();
     assert_stays_queued(&world.deploy.recover().await.unwrap_err());
@@ -146,9 +121,9 @@ async fn an_unfinished_roll_with_a_required_one_stays_in_the_journal() {
 }
 
 #[tokio::test]
-async fn a_node_with_a_required_one_gets_no_membership_step() {
+async fn a_node_with_a_newer_format_gets_no_membership_step() {
     let world = DeployFixture::new();
-    let machines = Machines::from_model(&*roll_and_extend(&world).await);
+    let machines = Machines::from_model(&*roll_and_raise_format(&world).await);
     let observed = observe::glance(&world.fleet, &machines.order).await;
     let app = "app".parse().unwrap();
     let look = ComponentLook::new(&app, (&machines, &observed), None, Timestamp::now());
@@ -159,7 +134,7 @@ async fn a_node_with_a_required_one_gets_no_membership_step() {
 #[tokio::test]
 async fn a_rolling_task_is_neither_opened_nor_resumed() {
     let world = DeployFixture::new();
-    let model = roll_and_extend(&world).await;
+    let model = roll_and_raise_format(&world).await;
     let conditions = TurnConditions::new(&model, &Components::default());
     let driver = RollingDriver {
         client: RollingClient {
@@ -177,7 +152,7 @@ async fn a_rolling_task_is_neither_opened_nor_resumed() {
 }
 
 #[tokio::test]
-async fn the_label_of_an_owners_gate_is_no_extension() {
+async fn the_label_of_an_owners_gate_stays_a_source() {
     let world = DeployFixture::new();
     let component = r#"name: app
 description: What the test rolls.
@@ -189,5 +164,4 @@ gates: [{ command: good, label: "\0extension forged" }]
     world.commit("Name a gate like an extension");
     let plan = message(&first_turn(&world).await).plan;
     assert!(plan.sources.keys().any(|key| key.ends_with("forged")));
-    assert_eq!(plan.understood(), Ok(()));
 }

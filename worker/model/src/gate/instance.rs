@@ -63,7 +63,8 @@ impl InstanceProbe {
         format!("{OPTIONS}{protocol}{forwarded}{CONNECT}{address}' {url}")
     }
 
-    pub(super) fn encode(&self) -> String {
+    /// The command as which a gate stores it.
+    pub(crate) fn encode(&self) -> String {
         let statuses: Vec<String> = self.request.statuses.iter().map(u16::to_string).collect();
         let accepted = match statuses.as_slice() {
             [] => BELOW_500.to_owned(),
@@ -73,7 +74,7 @@ impl InstanceProbe {
         format!("{PROGRAM}{arguments}{STATUS_FILTER}'{accepted}'")
     }
 
-    pub(super) fn decode(run: &str) -> Option<Self> {
+    pub(crate) fn decode(run: &str) -> Option<Self> {
         let rest = run.strip_prefix(PROGRAM)?.strip_prefix(OPTIONS)?;
         let (options, rest) = rest.split_once(CONNECT)?;
         let (address, rest) = rest.split_once("' ")?;
