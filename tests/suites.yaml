@@ -896,7 +896,7 @@ suites:
       - worker/engine/src/roll/blame.rs
       - worker/node/
       - worker/report/src/report/log_excerpt.rs
-      - worker/service/src/daemon/lookout.rs
+      - worker/service/src/daemon/membership_monitor.rs
       - worker/service/src/daemon/rolled_commit.rs
       - worker/service/src/members/
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use windlass_adapters::node::{Nodes, SshLogin, SshTarget};
 use windlass_adapters::ports::{Fence, NodeError, NodeReader, NodeWriter};
-use windlass_engine::members::{Job, JobKind};
+use windlass_engine::members::{MembershipStep, StepKind};
 use windlass_engine::observed::{AttemptPhase, NodeState};
 use windlass_engine::plan::{ChangeKind, FileChange, Turn};
 use windlass_model::ids::{Digest, NodeName, NodePath};
@@ -175,16 +175,16 @@ pub fn command(run: &str) -> Command {
     }
 }
 
-pub fn job(held: &Release, steps: &[&str]) -> Job {
-    Job {
+pub fn membership_step(held: &Release, commands: &[&str]) -> MembershipStep {
+    MembershipStep {
         node: held.meta.node.clone(),
         component: "demo".parse().unwrap(),
-        kind: JobKind::Start,
+        kind: StepKind::Start,
         release: held.meta.digest,
-        note: None,
+        record: None,
         expects: None,
         variables: Vec::new(),
-        commands: steps.iter().copied().map(command).collect(),
+        commands: commands.iter().copied().map(command).collect(),
         units: Vec::new(),
         stops: false,
         after: None,

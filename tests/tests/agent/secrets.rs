@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
 use windlass_adapters::secrets::registry;
-use windlass_engine::members::{Job, JobKind};
+use windlass_engine::members::{MembershipStep, StepKind};
 use windlass_engine::observed::Found;
 use windlass_model::release::{Question, Questions, Release};
 use windlass_model::secrets::SecretText;
 use windlass_tests::cluster::{Cluster, NOTE};
 use windlass_tests::lab::{Lab, LabSpec, wait_until};
 
-use super::bench::{Bench, OLD, check, command, fence, job, release, turn};
+use super::bench::{Bench, OLD, check, command, fence, membership_step, release, turn};
 
 const PASSWORDS: [&str; 3] = ["Tr0ub4dor", "horse", r"a.*[b\1&$(c)/"];
 /// Prints the file whole, and then each password alone.
@@ -92,15 +92,15 @@ async fn checks_steps_gates_journals_jobs_and_questions_are_scrubbed() {
         assert_eq!(count, 3, "{journal:#?}");
     }
 
-    let job = job(&one, &["echo an earlier step", &failing]);
-    assert_eq!(log_of(nodes.carry_out(&job, &[]).await), SCRUBBED);
-    let join = self::job(&one, &["printf 'refused: '; cat; exit 1"]);
+    let step = membership_step(&one, &["echo an earlier step", &failing]);
+    assert_eq!(log_of(nodes.carry_out(&step, &[]).await), SCRUBBED);
+    let join = membership_step(&one, &["printf 'refused: '; cat; exit 1"]);
     let refused = log_of(nodes.carry_out(&join, b"come in\n").await);
     assert_eq!(refused, "refused: <secret>\n");
-    let invite = Job {
-        kind: JobKind::Invite(name.clone()),
+    let invite = MembershipStep {
+        kind: StepKind::Invite(name.clone()),
         commands: vec![command("echo horse")],
-        ..job
+        ..step
     };
     assert_eq!(nodes.carry_out(&invite, &[]).await.unwrap(), b"horse\n");
 

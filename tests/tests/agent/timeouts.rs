@@ -6,7 +6,7 @@ use windlass_adapters::ports::{NodeError, NodeWriter};
 use windlass_model::release::Command;
 use windlass_tests::lab::wait_until;
 
-use super::bench::{Bench, OLD, command, fence, job, release, turn};
+use super::bench::{Bench, OLD, command, fence, membership_step, release, turn};
 
 const STEP_BYTES: &str = include_str!("../../../worker/service/src/members/step_bytes.sh");
 const INTERRUPT: &str = include_str!("../../../worker/service/src/members/interrupt.sh");
@@ -62,7 +62,7 @@ async fn a_timeout_or_an_interruption_leaves_only_services() {
     assert_eq!(nodes.run(name, HANGS, 8).await.unwrap().0, None);
     assert_only_the_service_is_left(&bench);
 
-    let mut step = job(&one, &[]);
+    let mut step = membership_step(&one, &[]);
     step.commands = vec![hanging(8)];
     let failure = why(nodes.carry_out(&step, &[]).await);
     assert_eq!(failure, "hang: not done within 8 seconds");

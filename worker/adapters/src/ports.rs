@@ -12,7 +12,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use tokio::io::DuplexStream;
-use windlass_engine::members::Job;
+use windlass_engine::members::MembershipStep;
 use windlass_engine::observed::{Found, NodeState, StateReply};
 use windlass_engine::plan::Turn;
 use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
@@ -149,17 +149,17 @@ pub trait NodeWriter: NodeReader {
         node: &NodeName,
         component: &ReleaseComponent,
     ) -> impl Future<Output = Result<StateReply, NodeError>> + Send;
-    /// Replaces the component's note, unless that is no longer the one with this digest.
-    fn write_note(
+    /// Replaces the component's membership record, unless that is no longer the one with this digest.
+    fn write_record(
         &self,
         node: &NodeName,
         component: &ComponentName,
-        note: (Option<Digest>, &[u8]),
+        record: (Option<Digest>, &[u8]),
     ) -> impl Future<Output = Result<(), NodeError>> + Send;
-    /// Runs a job with this input. Returns what an invitation printed.
+    /// Runs a membership step with this input. Returns what an invitation printed.
     fn carry_out(
         &self,
-        job: &Job,
+        step: &MembershipStep,
         input: &[u8],
     ) -> impl Future<Output = Result<Vec<u8>, NodeError>> + Send;
     /// Makes the node refuse every smaller fence; returns the one that it held before.

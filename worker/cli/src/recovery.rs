@@ -5,12 +5,12 @@ use anyhow::{bail, ensure};
 use jiff::Timestamp;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
-use windlass_engine::members::{AnswerWord, ComponentLook, Machines};
+use windlass_engine::members::{AnswerWord, Machines, MembershipCheck};
 use windlass_engine::observed::{Observed, UnusableRelease};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::Message;
-use windlass_service::members::write_notes;
+use windlass_service::members::write_records;
 use windlass_service::roll::observe;
 
 use super::members::keep;
@@ -84,12 +84,12 @@ impl Recovery<'_> {
         if let Some(why) = UnusableRelease::among(&observed) {
             bail!("{why}");
         }
-        let mut look =
-            ComponentLook::new(component, (&machines, &observed), members, Timestamp::now());
-        if look.standing(true, &[]).machines.is_empty() {
+        let mut check =
+            MembershipCheck::new(component, (&machines, &observed), members, Timestamp::now());
+        if check.standing(true, &[]).machines.is_empty() {
             bail!("no machine that answers has a component {component} with `members`");
         }
-        let (shown, decision) = (states(&look), self.decide(&mut look));
+        let (shown, decision) = (states(&check), self.decide(&mut check));
         let is_refused = decision.is_err();
         let (mut message, erased) = decision.unwrap_or_else(|refusal| (refusal, Vec::new()));
         for member in &erased {
@@ -102,12 +102,12 @@ impl Recovery<'_> {
         }
         // The operator may have thought for long.
         let observed = observe::glance(&*nodes, &machines.order).await;
-        let mut look =
-            ComponentLook::new(component, (&machines, &observed), members, Timestamp::now());
-        if states(&look) != shown || self.decide(&mut look).is_err() {
+        let mut check =
+            MembershipCheck::new(component, (&machines, &observed), members, Timestamp::now());
+        if states(&check) != shown || self.decide(&mut check).is_err() {
             bail!("the members' state has changed, so nothing was done: run the command again");
         }
-        self.record(&nodes, &mut look).await?;
+        self.record(&nodes, &mut check).await?;
         let kept = keep(session, (&nodes, &model), wanted.as_ref()).await?;
         output.result(&kept.standings, || {
             kept.text(output).trim_start().to_owned()
@@ -116,17 +116,17 @@ impl Recovery<'_> {
     }
 
     /// What will happen and which nodes it erases, or why it is refused.
-    fn decide(&self, look: &mut ComponentLook<'_>) -> Result<(Message, Vec<NodeName>), Message> {
-        let (standing, node) = (look.standing(true, &[]), self.node);
+    fn decide(&self, check: &mut MembershipCheck<'_>) -> Result<(Message, Vec<NodeName>), Message> {
+        let (standing, node) = (check.standing(true, &[]), self.node);
         match self.method {
-            Method::Bootstrap => match look.choose(node) {
+            Method::Bootstrap => match check.choose(node) {
                 Some(erased) => Ok((
-                    recovery_text::bootstrap(look, &standing, node, &erased),
+                    recovery_text::bootstrap(check, &standing, node, &erased),
                     erased,
                 )),
-                None => Err(recovery_text::no_bootstrap(look, &standing, node)),
+                None => Err(recovery_text::no_bootstrap(check, &standing, node)),
             },
-            Method::Resync => match look.resync(node) {
+            Method::Resync => match check.resync(node) {
                 Ok(()) => Ok((recovery_text::resync(&standing, node), vec![node.clone()])),
                 Err(refusal) => Err(recovery_text::no_resync(&standing, node, refusal)),
             },
@@ -174,13 +174,13 @@ impl Recovery<'_> {
         is_confirmed
     }
 
-    async fn record(&self, nodes: &Nodes, look: &mut ComponentLook<'_>) -> anyhow::Result<()> {
-        let failed = write_notes(nodes, look).await;
+    async fn record(&self, nodes: &Nodes, check: &mut MembershipCheck<'_>) -> anyhow::Result<()> {
+        let failed = write_records(nodes, check).await;
         if let Some((_, error)) = failed.iter().find(|(node, _)| node == self.node) {
             bail!("cannot record it: {error}; try again");
         }
         if self.method == Method::Resync
-            && let Some(script) = look.allow_start(self.node)
+            && let Some(script) = check.allow_start(self.node)
         {
             nodes.run(self.node, &script, SCRIPT_SECONDS).await?;
         }
@@ -188,7 +188,7 @@ impl Recovery<'_> {
     }
 }
 
-fn states(look: &ComponentLook<'_>) -> Vec<Option<AnswerWord>> {
-    let answers = look.answers().values();
+fn states(check: &MembershipCheck<'_>) -> Vec<Option<AnswerWord>> {
+    let answers = check.answers().values();
     answers.map(|answer| Some(answer.as_ref()?.word)).collect()
 }

@@ -1,6 +1,6 @@
 //! What `windlass bootstrap` and `windlass resync` say before they discard data.
 
-use windlass_engine::members::{AnswerWord, ComponentLook, ResyncRefusal, Standing};
+use windlass_engine::members::{AnswerWord, MembershipCheck, ResyncRefusal, Standing};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_report::report::members::answers;
 use windlass_report::report::message::{Level, Message, Step, Text};
@@ -34,13 +34,13 @@ pub(super) fn copy(component: &ComponentName, node: &NodeName, preview: &ErasePr
 }
 
 pub(super) fn bootstrap(
-    look: &ComponentLook<'_>,
+    check: &MembershipCheck<'_>,
     standing: &Standing,
     node: &NodeName,
     erased: &[NodeName],
 ) -> Message {
-    let name = look.component;
-    let answer = look.answers().get(node).and_then(Option::as_ref);
+    let name = check.component;
+    let answer = check.answers().get(node).and_then(Option::as_ref);
     let headline = match answer.map(|answer| (answer.word, answer.position)) {
         Some((AnswerWord::In, _)) => format!("{name} will keep running with the data on {node}."),
         Some((AnswerWord::Out, Some(position))) => {
@@ -52,7 +52,7 @@ pub(super) fn bootstrap(
     let mut message = with_states(headline, standing);
     let ahead: Vec<&NodeName> = erased
         .iter()
-        .filter(|other| look.may_be_ahead(other, node))
+        .filter(|other| check.may_be_ahead(other, node))
         .collect();
     if !ahead.is_empty() {
         message = message.about(format!(
@@ -70,11 +70,11 @@ pub(super) fn bootstrap(
 }
 
 pub(super) fn no_bootstrap(
-    look: &ComponentLook<'_>,
+    check: &MembershipCheck<'_>,
     standing: &Standing,
     node: &NodeName,
 ) -> Message {
-    let why = if look.is_busy() {
+    let why = if check.is_busy() {
         BUSY
     } else if standing.is_down() {
         "it does not report its state, or is not a member"
@@ -84,7 +84,7 @@ pub(super) fn no_bootstrap(
     with_states(
         format!(
             "{} cannot be bootstrapped from {node}: {why}.",
-            look.component
+            check.component
         ),
         standing,
     )

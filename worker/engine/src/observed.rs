@@ -48,14 +48,14 @@ pub struct NodeState {
 /// What a node keeps and says of a component between rolls.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ComponentState {
-    /// Its copy of the members' note.
-    pub note: Option<Vec<u8>>,
+    /// Its copy of the membership record.
+    pub record: Option<Vec<u8>>,
     pub due: BTreeSet<DueMark>,
     /// `None` where it was not asked.
     pub reply: Option<StateReply>,
 }
 
-/// What a turn had to leave for a later look.
+/// What a turn had to leave for a later membership check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DueMark {
     Apply,
@@ -80,7 +80,7 @@ pub struct StateReply {
     pub runs: bool,
     /// A person stopped one of them since the boot.
     pub by_hand: bool,
-    /// It is silent because a job runs there.
+    /// It is silent because a membership step runs there.
     pub busy: bool,
     /// A roll has staged a release there, whose turn is still to come.
     pub awaits_turn: bool,

@@ -189,7 +189,7 @@ impl Apply {
 
 impl ReleaseComponent {
     /// Whether something of it may be asked or run between rolls.
-    pub fn needs_looks(&self) -> bool {
+    pub fn needs_membership_checks(&self) -> bool {
         let has_once = self.apply.iter().any(|apply| apply.once);
         self.members.is_some() || has_once || !self.needs.is_empty() || !self.watch.is_empty()
     }

@@ -1,7 +1,7 @@
 //! Where plans put `once: first`, and what they leave to the steps after the roll.
 
 use jiff::Timestamp;
-use windlass_engine::members::{ComponentLook, JobKind, Machines};
+use windlass_engine::members::{Machines, MembershipCheck, StepKind};
 use windlass_engine::observed::{DueMark, NodeObservation, Observed};
 use windlass_engine::plan::{self, Input, Outline, Plan, PlanningContext};
 use windlass_model::fence::next_generation;
@@ -160,13 +160,16 @@ fn after_the_roll_a_node_that_is_behind_waits_and_leaves_it_out() {
         (&["vps1"], "vps1: switch"),
     ] {
         held.mark(marked);
-        let mut look = ComponentLook::new(&name, (&machines, &held.observed), None, NOW);
-        look.set_release_fences(held.fences.iter().cloned().collect());
-        let jobs = look.due(true, |_, _| true).into_iter().map(|(node, kind)| {
-            let job = look.job(&node, kind).unwrap();
-            format!("{node}: {}", labels(&job.commands))
-        });
-        assert_eq!(Vec::from_iter(jobs), [wanted]);
+        let mut check = MembershipCheck::new(&name, (&machines, &held.observed), None, NOW);
+        check.set_release_fences(held.fences.iter().cloned().collect());
+        let steps = check
+            .due(true, |_, _| true)
+            .into_iter()
+            .map(|(node, kind)| {
+                let step = check.step(&node, kind).unwrap();
+                format!("{node}: {}", labels(&step.commands))
+            });
+        assert_eq!(Vec::from_iter(steps), [wanted]);
     }
 }
 
@@ -181,8 +184,8 @@ fn a_new_site_is_judged_after_the_deferred_step_of_its_own_node() {
     assert!(!turn.gates.iter().any(|gate| is_site(&gate.label)));
 
     let (held, machines) = (Held::of(&target), machines(&target));
-    let look = ComponentLook::new(&name, (&machines, &held.observed), None, NOW);
-    let mut step = look.deferred(&node, &JobKind::Apply).unwrap();
+    let check = MembershipCheck::new(&name, (&machines, &held.observed), None, NOW);
+    let mut step = check.deferred(&node, &StepKind::Apply).unwrap();
     let words = turn.forward.iter().flat_map(|it| it.run.body.split(' '));
     let noted = words.filter(|word| word.parse::<Digest>().is_ok());
     step.restore(&String::from_iter(
@@ -242,8 +245,8 @@ fn a_majority_rolls_back_only_the_newest_commit() {
 fn judge(repository: &Repository, mark: &str) -> (Vec<String>, String) {
     let (held, machines) = (Held::of(repository), machines(repository));
     let (node, name) = ("vps1".parse().unwrap(), "shop".parse().unwrap());
-    let look = ComponentLook::new(&name, (&machines, &held.observed), None, NOW);
-    let mut step = look.deferred(&node, &JobKind::Apply).unwrap();
+    let check = MembershipCheck::new(&name, (&machines, &held.observed), None, NOW);
+    let mut step = check.deferred(&node, &StepKind::Apply).unwrap();
     step.restore(mark);
     let root = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(root.path().join("components/shop")).unwrap();

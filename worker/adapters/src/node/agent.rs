@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::io::DuplexStream;
-use windlass_engine::members::Job;
+use windlass_engine::members::MembershipStep;
 use windlass_engine::observed::{Found, NodeState, StateReply};
 use windlass_engine::plan::Turn;
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
@@ -383,22 +383,22 @@ impl NodeWriter for Nodes {
         Ok(state::reply(&answer.await?))
     }
 
-    async fn write_note(
+    async fn write_record(
         &self,
         node: &NodeName,
         of: &ComponentName,
-        (seen, note): (Option<Digest>, &[u8]),
+        (seen, record): (Option<Digest>, &[u8]),
     ) -> Result<(), NodeError> {
         let seen = seen.map_or_else(|| "-".to_owned(), |seen| seen.to_string());
         let arguments = [of.as_str(), &seen];
-        self.read(node, "note", &arguments, note).await.map(drop)
+        self.read(node, "note", &arguments, record).await.map(drop)
     }
 
-    async fn carry_out(&self, job: &Job, input: &[u8]) -> Result<Vec<u8>, NodeError> {
-        let node = &job.node;
-        let packed =
-            archive::pack_job(job, input).map_err(|error| misread(node, error.to_string()))?;
-        let limits = job.commands.iter().map(|own| u64::from(own.timeout));
+    async fn carry_out(&self, step: &MembershipStep, input: &[u8]) -> Result<Vec<u8>, NodeError> {
+        let node = &step.node;
+        let packed = archive::pack_membership_step(step, input)
+            .map_err(|error| misread(node, error.to_string()))?;
+        let limits = step.commands.iter().map(|own| u64::from(own.timeout));
         let call = Call {
             verb: "job",
             fence: None,

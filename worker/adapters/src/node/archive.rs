@@ -7,7 +7,7 @@ use std::io::{self, Read as _};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use windlass_engine::members::Job;
+use windlass_engine::members::MembershipStep;
 use windlass_engine::plan::Turn;
 use windlass_model::ids::NodePath;
 use windlass_model::release::{ApplicationRoll, Questions, Release};
@@ -103,10 +103,11 @@ pub(super) fn pack_questions(questions: &Questions) -> io::Result<Vec<u8>> {
 }
 
 /// Packs what `agent job` reads.
-pub(super) fn pack_job(job: &Job, input: &[u8]) -> io::Result<Vec<u8>> {
+pub(super) fn pack_membership_step(step: &MembershipStep, input: &[u8]) -> io::Result<Vec<u8>> {
     let mut tar = Tar::new(GzEncoder::new(Vec::new(), Compression::fast()));
-    add(&mut tar, "job", manifest::job(job).as_bytes(), 0o600)?;
-    let variables = job.variables.iter();
+    let description = manifest::membership_step(step);
+    add(&mut tar, "job", description.as_bytes(), 0o600)?;
+    let variables = step.variables.iter();
     let variables = variables.map(|(name, own)| format!("{name}={}\n", own.replace('\n', " ")));
     add(
         &mut tar,
@@ -115,14 +116,14 @@ pub(super) fn pack_job(job: &Job, input: &[u8]) -> io::Result<Vec<u8>> {
         0o600,
     )?;
     add(&mut tar, "input", input, 0o600)?;
-    if let Some((state, said)) = &job.expects {
+    if let Some((state, said)) = &step.expects {
         add(&mut tar, "state", state.as_bytes(), 0o600)?;
         add(&mut tar, "said", said.as_bytes(), 0o600)?;
     }
-    if let Some(note) = &job.after {
-        add(&mut tar, "note", note, 0o600)?;
+    if let Some(record) = &step.after {
+        add(&mut tar, "note", record, 0o600)?;
     }
-    for (number, command) in job.commands.iter().enumerate() {
+    for (number, command) in step.commands.iter().enumerate() {
         add(
             &mut tar,
             &format!("script/{number}"),

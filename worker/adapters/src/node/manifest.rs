@@ -4,7 +4,7 @@
 
 use std::fmt::Write as _;
 
-use windlass_engine::members::Job;
+use windlass_engine::members::MembershipStep;
 use windlass_engine::plan::{ChangeKind, Turn};
 use windlass_model::release::{ApplicationRoll, Command, Release};
 
@@ -103,23 +103,23 @@ pub(super) fn turn(release: &Release, turn: &Turn) -> Result<String, UnsafeValue
     Ok(text)
 }
 
-pub(super) fn job(job: &Job) -> String {
-    let note = job
-        .note
-        .map_or_else(|| "-".to_owned(), |note| note.to_string());
-    let (component, release) = (&job.component, job.release);
-    let mut text = format!("component\t{component}\nrelease\t{release}\nnote\t{note}\n");
-    let _ = writeln!(text, "kind\t{}", job.kind.word());
-    if job.stops {
+pub(super) fn membership_step(step: &MembershipStep) -> String {
+    let record = step
+        .record
+        .map_or_else(|| "-".to_owned(), |record| record.to_string());
+    let (component, release) = (&step.component, step.release);
+    let mut text = format!("component\t{component}\nrelease\t{release}\nnote\t{record}\n");
+    let _ = writeln!(text, "kind\t{}", step.kind.word());
+    if step.stops {
         text.push_str("stops\tyes\n");
     }
-    for unit in &job.units {
+    for unit in &step.units {
         let _ = writeln!(text, "unit\t{unit}");
     }
-    for due in &job.clears {
+    for due in &step.clears {
         let _ = writeln!(text, "clears\t{}", due.word());
     }
-    for (number, command) in job.commands.iter().enumerate() {
+    for (number, command) in step.commands.iter().enumerate() {
         let limit = command.timeout.max(1);
         let _ = writeln!(text, "step\t{number}\t{limit}\t{}", label(command));
     }

@@ -75,8 +75,8 @@ fn components(answer: &AgentResponse) -> BTreeMap<ComponentName, ComponentState>
             _ => None,
         })
     };
-    for (name, note) in lines("note") {
-        all.entry(name).or_default().note = Some(bytes_of(note).unwrap_or_default());
+    for (name, record) in lines("note") {
+        all.entry(name).or_default().record = Some(bytes_of(record).unwrap_or_default());
     }
     for (name, word) in lines("due") {
         let due = [DueMark::Apply, DueMark::Once].into_iter();

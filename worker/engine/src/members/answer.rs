@@ -9,7 +9,7 @@ pub enum AnswerWord {
     /// It holds data and takes no part.
     Out,
     In,
-    /// It said `none`, and has noted that it holds data: a disk is missing.
+    /// It said `none`, and has recorded that it holds data: a disk is missing.
     Lost,
 }
 

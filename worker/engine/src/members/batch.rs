@@ -7,15 +7,15 @@ use windlass_model::ids::ComponentName;
 use windlass_model::release::Directives;
 
 use super::answer::AnswerWord;
-use super::job::JobKind;
-use super::look::{ComponentLook, Heard};
+use super::check::{Heard, MembershipCheck};
+use super::step::StepKind;
 
 /// Is offered the next step of each component, in the components' order.
 #[derive(Debug, Default)]
 pub struct StepBatch {
     /// Those with a step, whether it was admitted or not.
     pending: Vec<ComponentName>,
-    first: Option<JobKind>,
+    first: Option<StepKind>,
     /// The first step may not overlap with any other.
     exclusive: bool,
 }
@@ -23,31 +23,31 @@ pub struct StepBatch {
 impl StepBatch {
     /// The first step always runs. A join or a bootstrap may take long, so it is not added to a
     /// `forget`, whose own join would have to wait for it.
-    pub fn admit(&mut self, look: &ComponentLook<'_>, kind: &JobKind) -> bool {
-        let is_forget = |kind: &JobKind| matches!(kind, JobKind::Forget(_));
+    pub fn admit(&mut self, check: &MembershipCheck<'_>, kind: &StepKind) -> bool {
+        let is_forget = |kind: &StepKind| matches!(kind, StepKind::Forget(_));
         let admitted = self.first.as_ref().is_none_or(|first| {
             !self.exclusive
-                && look.may_overlap(kind)
+                && check.may_overlap(kind)
                 && (is_forget(kind) || !is_forget(first))
-                && !self.pending.iter().any(|other| look.comes_after(other))
+                && !self.pending.iter().any(|other| check.comes_after(other))
         });
         if self.first.is_none() {
-            self.exclusive = !look.may_overlap(kind);
+            self.exclusive = !check.may_overlap(kind);
         }
         self.first.get_or_insert_with(|| kind.clone());
-        self.pending.push(look.component.clone());
+        self.pending.push(check.component.clone());
         admitted
     }
 }
 
-impl ComponentLook<'_> {
+impl MembershipCheck<'_> {
     /// Only steps that restart no serving member and that no gate judges, and only if every
     /// release that has the component opts in. Recovery from an outage runs alone.
-    pub(super) fn may_overlap(&self, kind: &JobKind) -> bool {
+    pub(super) fn may_overlap(&self, kind: &StepKind) -> bool {
         let is_empty = self.table.saying(AnswerWord::None).count() == self.table.answers.len();
         let allows = |directives: &Directives| match kind {
-            JobKind::Join | JobKind::Invite(_) | JobKind::Forget(_) => directives.parallel,
-            JobKind::Bootstrap => directives.parallel_bootstrap && is_empty,
+            StepKind::Join | StepKind::Invite(_) | StepKind::Forget(_) => directives.parallel,
+            StepKind::Bootstrap => directives.parallel_bootstrap && is_empty,
             _ => false,
         };
         let mut members = self.heard.values().filter_map(Heard::members).peekable();
@@ -74,32 +74,32 @@ impl ComponentLook<'_> {
 pub(super) mod tests {
     use std::collections::BTreeMap;
 
-    use super::JobKind::{Apply, Bootstrap, Forget, Join, Remove};
+    use super::StepKind::{Apply, Bootstrap, Forget, Join, Remove};
     use super::*;
     use crate::members::Machines;
     use crate::observed::{NodeObservation, Observed, StateReply};
     use crate::plan::fixtures::{self, member, node, now};
 
-    fn admitted(steps: &[(&str, JobKind)]) -> String {
+    fn admitted(steps: &[(&str, StepKind)]) -> String {
         admitted_if("out id=x position=1", true, steps)
     }
 
-    fn admitted_if(said: &str, parallel_bootstrap: bool, steps: &[(&str, JobKind)]) -> String {
+    fn admitted_if(said: &str, parallel_bootstrap: bool, steps: &[(&str, StepKind)]) -> String {
         let names = Vec::from_iter(steps.iter().map(|step| step.0));
-        with_looks(said, parallel_bootstrap, &names, |looks| {
+        with_checks(said, parallel_bootstrap, &names, |checks| {
             let mut batch = StepBatch::default();
-            let offered = steps.iter().zip(looks);
-            let admitted = offered.filter(|((_, kind), look)| batch.admit(look, kind));
+            let offered = steps.iter().zip(checks);
+            let admitted = offered.filter(|((_, kind), check)| batch.admit(check, kind));
             Vec::from_iter(admitted.map(|((name, _), _)| *name)).join(" ")
         })
     }
 
     /// `index` comes after `proxy`, and that after `db`. All but `serial` set `members.parallel`.
-    pub(in crate::members) fn with_looks(
+    pub(in crate::members) fn with_checks(
         said: &str,
         parallel_bootstrap: bool,
         names: &[&str],
-        decide: impl FnOnce(&[ComponentLook<'_>]) -> String,
+        decide: impl FnOnce(&[MembershipCheck<'_>]) -> String,
     ) -> String {
         let (mut proxy, mut index) = (member("proxy"), member("index"));
         proxy.needs = vec!["db".parse().unwrap()];
@@ -132,8 +132,8 @@ pub(super) mod tests {
             ..Machines::default()
         };
         let names: Vec<ComponentName> = names.iter().map(|it| it.parse().unwrap()).collect();
-        let look = |name| ComponentLook::new(name, (&machines, &observed), None, now());
-        decide(&Vec::from_iter(names.iter().map(look)))
+        let check = |name| MembershipCheck::new(name, (&machines, &observed), None, now());
+        decide(&Vec::from_iter(names.iter().map(check)))
     }
 
     #[test]

@@ -12,10 +12,10 @@ use windlass_model::release::{Command, STATE_SECONDS};
 use windlass_render::render::shell_quote;
 
 use super::answer::AnswerWord;
-use super::job::{Job, JobKind};
-use super::look::ComponentLook;
+use super::check::MembershipCheck;
 use super::shell;
 use super::standing::FailedStep;
+use super::step::{MembershipStep, StepKind};
 use crate::observed::{DueMark, NodeState};
 
 /// The first line of a mark that lists excused gates. A turn writes an empty one.
@@ -30,7 +30,7 @@ const COUNTED: &str = "counted:";
 
 #[derive(Debug)]
 pub struct DeferredStep<'a> {
-    job: Job,
+    step: MembershipStep,
     mark: DueMark,
     /// The component's own on that node, and the sites on all nodes.
     gates: Vec<(&'a NodeName, &'a Gate)>,
@@ -55,16 +55,18 @@ fn has_further_step(state: &NodeState, this: (&ComponentName, DueMark)) -> bool 
         reply.is_some_and(|reply| reply.said.as_deref().is_ok_and(AnswerWord::is_in))
     };
     let held = state.current.iter().flat_map(|it| &it.components);
-    held.filter(|it| it.members.is_none() && it.needs_looks() && it.needs.iter().all(is_in))
-        .filter_map(|it| state.components.get_key_value(&it.name))
-        .any(|(name, marks)| marks.due.iter().any(|mark| (name, *mark) != this))
+    held.filter(|it| {
+        it.members.is_none() && it.needs_membership_checks() && it.needs.iter().all(is_in)
+    })
+    .filter_map(|it| state.components.get_key_value(&it.name))
+    .any(|(name, marks)| marks.due.iter().any(|mark| (name, *mark) != this))
 }
 
-impl<'a> ComponentLook<'a> {
-    fn mark_file(&self, kind: &JobKind) -> Option<String> {
+impl<'a> MembershipCheck<'a> {
+    fn mark_file(&self, kind: &StepKind) -> Option<String> {
         let mark = match kind {
-            JobKind::Once => DueMark::Once,
-            JobKind::Apply => DueMark::Apply,
+            StepKind::Once => DueMark::Once,
+            StepKind::Apply => DueMark::Apply,
             _ => return None,
         };
         Some(shell::mark_file(self.component, mark))
@@ -122,7 +124,7 @@ impl<'a> ComponentLook<'a> {
     }
 
     /// `None` for a member's step, which its `state` judges, and where there is no gate.
-    pub fn deferred(&self, node: &NodeName, kind: &JobKind) -> Option<DeferredStep<'a>> {
+    pub fn deferred(&self, node: &NodeName, kind: &StepKind) -> Option<DeferredStep<'a>> {
         self.deferred_after(node, kind, BTreeSet::new())
     }
 
@@ -130,12 +132,12 @@ impl<'a> ComponentLook<'a> {
     pub fn deferred_after(
         &self,
         node: &NodeName,
-        kind: &JobKind,
+        kind: &StepKind,
         inherited: BTreeSet<Digest>,
     ) -> Option<DeferredStep<'a>> {
         let mark = match kind {
-            JobKind::Once => DueMark::Once,
-            JobKind::Apply if self.heard.get(node)?.members().is_none() => DueMark::Apply,
+            StepKind::Once => DueMark::Once,
+            StepKind::Apply if self.heard.get(node)?.members().is_none() => DueMark::Apply,
             _ => return None,
         };
         let mut gates = Vec::new();
@@ -154,10 +156,10 @@ impl<'a> ComponentLook<'a> {
                 }
             }
         }
-        let job = self.job(node, kind.clone())?;
+        let step = self.step(node, kind.clone())?;
         let is_last = !has_further_step(self.heard.get(node)?.state, (self.component, mark));
         (!gates.is_empty()).then_some(DeferredStep {
-            job,
+            step,
             mark,
             gates,
             excused: BTreeSet::new(),
@@ -168,7 +170,7 @@ impl<'a> ComponentLook<'a> {
     }
 
     /// Shell text that notes in the mark why a deferred step failed, for `windlass status`.
-    pub fn note_failure(&self, kind: &JobKind, why: &str) -> Option<String> {
+    pub fn note_failure(&self, kind: &StepKind, why: &str) -> Option<String> {
         let (file, why) = (self.mark_file(kind)?, shell_quote(&why.replace('\n', " ")));
         Some(format!(
             "[ ! -e {file} ] || grep -qx {HAS_RUN} {file} || printf '%s\\n' {HAS_FAILED} {why} >{file}\n"
@@ -176,12 +178,12 @@ impl<'a> ComponentLook<'a> {
     }
 
     /// Shell text that prints what `note_failure` noted.
-    pub fn read_failure(&self, kind: &JobKind) -> Option<String> {
+    pub fn read_failure(&self, kind: &StepKind) -> Option<String> {
         Some(format!("head -n 2 {}", self.mark_file(kind)?))
     }
 
     /// `printed`: by the text of `read_failure`.
-    pub fn noted_failure(node: &NodeName, kind: &JobKind, printed: &str) -> Option<FailedStep> {
+    pub fn noted_failure(node: &NodeName, kind: &StepKind, printed: &str) -> Option<FailedStep> {
         let why = printed.strip_prefix(HAS_FAILED)?.trim();
         Some(FailedStep {
             step: kind.words(node),
@@ -197,17 +199,17 @@ impl<'a> ComponentLook<'a> {
 
 impl<'a> DeferredStep<'a> {
     /// The step itself, which leaves its mark in place.
-    pub fn job(&self) -> Job {
-        Job {
+    pub fn step(&self) -> MembershipStep {
+        MembershipStep {
             clears: Vec::new(),
-            ..self.job.clone()
+            ..self.step.clone()
         }
     }
 
     /// Shell text that prints the mark, and the gates that a turn left to this step.
     pub fn read_mark(&self) -> String {
-        let mark = shell::mark_file(&self.job.component, self.mark);
-        let awaited = shell::awaited_gates_file(&self.job.component);
+        let mark = shell::mark_file(&self.step.component, self.mark);
+        let awaited = shell::awaited_gates_file(&self.step.component);
         format!("cat {mark}\n[ ! -f {awaited} ] || sed 's/^/{AWAITED}/' {awaited}\n")
     }
 
@@ -246,7 +248,7 @@ impl<'a> DeferredStep<'a> {
     /// A component's own gates cannot pass before it was applied, nor can those of its new sites,
     /// so they always count for that step. An inherited gate has passed a moment ago.
     pub fn may_excuse(&self, label: &str) -> bool {
-        let is_own = |gate: &Gate| gate.label == label && gate.component == self.job.component;
+        let is_own = |gate: &Gate| gate.label == label && gate.component == self.step.component;
         let counts =
             self.awaited.contains(&key(label)) || self.gates.iter().any(|(_, gate)| is_own(gate));
         (self.mark == DueMark::Once || !counts) && !self.inherited.contains(&key(label))
@@ -271,15 +273,15 @@ impl<'a> DeferredStep<'a> {
             .collect()
     }
 
-    /// The job that ends it: removes the mark if the gates pass, else notes in it which ones count.
-    pub fn conclusion(&self, passed: bool) -> Job {
+    /// The step that ends it: removes the mark if the gates pass, else notes in it which ones count.
+    pub fn conclusion(&self, passed: bool) -> MembershipStep {
         let excused: Vec<String> = self.excused.iter().map(Digest::to_string).collect();
         let gates = self.gates().into_iter();
         let counted: Vec<String> = gates.map(|(_, gate)| key(&gate.label).short()).collect();
         let (excused, counted) = (excused.join(" "), counted.join(","));
-        let file = shell::mark_file(&self.job.component, self.mark);
+        let file = shell::mark_file(&self.step.component, self.mark);
         let note = Command {
-            component: self.job.component.clone(),
+            component: self.step.component.clone(),
             label: "check the gates".to_owned(),
             run: format!("printf '%s\\n' {HAS_RUN} {excused} {COUNTED}{counted} >{file}\n").into(),
             timeout: STATE_SECONDS,
@@ -293,11 +295,11 @@ impl<'a> DeferredStep<'a> {
         } else {
             Some(note)
         };
-        Job {
+        MembershipStep {
             expects: None,
             commands: Vec::from_iter(command),
             clears: Vec::from_iter(passed.then_some(self.mark)),
-            ..self.job.clone()
+            ..self.step.clone()
         }
     }
 }

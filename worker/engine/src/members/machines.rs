@@ -8,7 +8,7 @@ use windlass_model::gate::{DnsExpect, Gate, Probe};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::Model;
 
-/// The machines of a repository, as a look needs them.
+/// The machines of a repository, as a membership check needs them.
 #[derive(Debug, Clone, Default)]
 pub struct Machines {
     /// The cluster's name, and its former one.

@@ -1,6 +1,6 @@
 //! Components that are one system on several machines. Each machine answers one question, and a table
-//! decides from all answers who begins, joins, returns or waits. It is asked at every look, so a lost
-//! push, a power cut or a dead worker does not matter: the next look finds the next step.
+//! decides from all answers who begins, joins, returns or waits. It is asked at every membership
+//! check, so a lost push, a power cut or a dead worker does not matter: the next check finds the next step.
 //!
 //! Four things must never happen: two clusters where there was to be one, the newest data thrown
 //! away, more than half of the members stopped at once, and a good release taken back for what was
@@ -8,41 +8,41 @@
 
 mod answer;
 mod batch;
+mod check;
+mod check_addresses;
+mod check_decision;
+mod check_policy;
+mod check_standing;
+mod check_steps;
 mod deferred;
-mod job;
-mod look;
-mod look_addresses;
-mod look_jobs;
-mod look_policy;
-mod look_standing;
-mod look_steps;
 mod machines;
-mod note;
 mod overdue;
 pub mod policy;
 #[cfg(test)]
 mod policy_tests;
+mod record;
 mod resync;
 #[cfg(test)]
 mod search;
 pub mod shell;
 mod standing;
-mod stored_note;
+mod step;
+mod stored_record;
 mod table;
 pub mod test_runner;
 mod witnesses;
 
 pub use answer::{Answer, AnswerWord};
 pub use batch::StepBatch;
+pub use check::MembershipCheck;
+pub use check_policy::{ComponentMemory, ComponentView, DueStep};
 pub use deferred::DeferredStep;
-pub use job::{Job, JobKind};
-pub use look::ComponentLook;
-pub use look_policy::{ComponentMemory, ComponentView, DueStep};
 pub use machines::Machines;
-pub use note::MembersNote;
 pub use overdue::{LaterBatch, OVERDUE_AFTER, RunningStep, StepWork, leaves_serving_members};
+pub use record::MembershipRecord;
 pub use resync::ResyncRefusal;
 pub use standing::{FailedStep, MachineStanding, Standing, Watched};
-pub use stored_note::StoredNote;
-pub use table::{Decision, MemberStep, Table, Verb, Wait};
+pub use step::{MembershipStep, StepKind};
+pub use stored_record::StoredRecord;
+pub use table::{Decision, Table, TableStep, Verb, Wait};
 pub(crate) use witnesses::Witnesses;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use windlass_model::ids::{ComponentName, NodeName};
 
-use super::job::JobKind;
-use super::look::ComponentLook;
-use super::look_policy::DueStep;
+use super::check::MembershipCheck;
+use super::check_policy::DueStep;
+use super::step::StepKind;
 
 /// Other services wait so long for a step.
 pub const OVERDUE_AFTER: Duration = Duration::from_secs(60);
@@ -16,8 +16,8 @@ const STALLED_AFTER: Duration = Duration::from_secs(90);
 const LEAST_BYTES: u64 = 2 << 20;
 
 /// Whether the step stops no member that serves, and runs no action that gates judge.
-pub fn leaves_serving_members(kind: &JobKind) -> bool {
-    !matches!(kind, JobKind::Apply | JobKind::Once | JobKind::Remove)
+pub fn leaves_serving_members(kind: &StepKind) -> bool {
+    !matches!(kind, StepKind::Apply | StepKind::Once | StepKind::Remove)
 }
 
 #[derive(Debug, Clone)]
@@ -29,11 +29,11 @@ pub struct RunningStep {
 }
 
 impl RunningStep {
-    pub fn new(look: &ComponentLook<'_>, (node, kind): &DueStep) -> Self {
+    pub fn new(check: &MembershipCheck<'_>, (node, kind): &DueStep) -> Self {
         Self {
-            component: look.component.clone(),
+            component: check.component.clone(),
             node: node.clone(),
-            may_overlap: look.may_overlap(kind),
+            may_overlap: check.may_overlap(kind),
             is_overdue: false,
         }
     }
@@ -62,12 +62,12 @@ impl LaterBatch {
         }
     }
 
-    pub fn admit(&mut self, look: &ComponentLook<'_>, step: &DueStep) -> bool {
-        let new = RunningStep::new(look, step);
+    pub fn admit(&mut self, check: &MembershipCheck<'_>, step: &DueStep) -> bool {
+        let new = RunningStep::new(check, step);
         let admitted = leaves_serving_members(&step.1)
-            && !self.pending.iter().any(|other| look.comes_after(other))
+            && !self.pending.iter().any(|other| check.comes_after(other))
             && self.running.iter().all(|other| other.tolerates(&new));
-        self.pending.push(look.component.clone());
+        self.pending.push(check.component.clone());
         self.running.extend(admitted.then_some(new));
         admitted
     }
@@ -97,23 +97,23 @@ impl StepWork {
 
 #[cfg(test)]
 mod tests {
-    use super::JobKind::{Apply, Join, Once, Remove, Start};
+    use super::StepKind::{Apply, Join, Once, Remove, Start};
     use super::*;
-    use crate::members::batch::tests::with_looks;
+    use crate::members::batch::tests::with_checks;
     use crate::plan::fixtures::node;
 
-    type Step = (&'static str, &'static str, JobKind);
+    type Step = (&'static str, &'static str, StepKind);
 
     /// The first step is overdue, and the others are offered.
     fn admitted(steps: &[Step]) -> String {
         let names = Vec::from_iter(steps.iter().map(|step| step.0));
-        with_looks("out id=x position=1", true, &names, |looks| {
+        with_checks("out id=x position=1", true, &names, |checks| {
             let due = |index: usize| (node(steps[index].1), steps[index].2.clone());
             let mut batch = LaterBatch::beside(vec![RunningStep {
                 is_overdue: true,
-                ..RunningStep::new(&looks[0], &due(0))
+                ..RunningStep::new(&checks[0], &due(0))
             }]);
-            let admitted = (1..steps.len()).filter(|at| batch.admit(&looks[*at], &due(*at)));
+            let admitted = (1..steps.len()).filter(|at| batch.admit(&checks[*at], &due(*at)));
             Vec::from_iter(admitted.map(|at| names[at])).join(" ")
         })
     }

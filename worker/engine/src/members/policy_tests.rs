@@ -2,11 +2,11 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::job::JobKind;
-use super::look_policy::DueStep;
+use super::check_policy::DueStep;
 use super::policy::{
     MembershipAction, MembershipMemory, MembershipPause, MembershipView, StepError, next,
 };
+use super::step::StepKind;
 
 type Memory = MembershipMemory<&'static str, DueStep>;
 type View = MembershipView<&'static str, DueStep>;
@@ -15,7 +15,7 @@ fn at(seconds: i64) -> Timestamp {
     Timestamp::from_second(1_800_000_000 + seconds).unwrap()
 }
 
-fn step(node: &str, kind: JobKind) -> DueStep {
+fn step(node: &str, kind: StepKind) -> DueStep {
     (node.parse().unwrap(), kind)
 }
 
@@ -52,7 +52,7 @@ fn fail(memory: &mut Memory, step: &DueStep, seconds: i64) {
 
 #[test]
 fn a_bootstrap_waits_until_no_answer_has_changed_for_the_settle_time() {
-    let bootstrap = step("a", JobKind::Bootstrap);
+    let bootstrap = step("a", StepKind::Bootstrap);
     let mut view = view(std::slice::from_ref(&bootstrap));
     view.early_steps.clear();
     let mut memory = Memory::new(true);
@@ -68,8 +68,8 @@ fn a_bootstrap_waits_until_no_answer_has_changed_for_the_settle_time() {
 
 #[test]
 fn a_broken_link_vetoes_a_bootstrap_and_nothing_else() {
-    let join = step("b", JobKind::Join);
-    let mut founding = view(&[step("a", JobKind::Bootstrap), join.clone()]);
+    let join = step("b", StepKind::Join);
+    let mut founding = view(&[step("a", StepKind::Bootstrap), join.clone()]);
     let mut memory = Memory::new(true);
     founding.connected = None;
     let action = next(&founding, &mut memory, at(0));
@@ -92,20 +92,20 @@ fn a_broken_link_vetoes_a_bootstrap_and_nothing_else() {
 
 #[test]
 fn a_failure_holds_up_its_own_node_and_a_failed_bootstrap_all() {
-    let forget = step("a", JobKind::Forget("b".parse().unwrap()));
-    let (remove, join) = (step("b", JobKind::Remove), step("c", JobKind::Join));
+    let forget = step("a", StepKind::Forget("b".parse().unwrap()));
+    let (remove, join) = (step("b", StepKind::Remove), step("c", StepKind::Join));
     let mut memory = Memory::new(true);
     fail(&mut memory, &forget, 0);
     let leaving = view(&[forget, remove, join.clone()]);
     assert_eq!(runs(&leaving, &mut memory, 1), Some(join.clone()));
-    let bootstrap = step("a", JobKind::Bootstrap);
+    let bootstrap = step("a", StepKind::Bootstrap);
     fail(&mut memory, &bootstrap, 0);
     assert_eq!(runs(&view(&[bootstrap, join]), &mut memory, 1), None);
 }
 
 #[test]
 fn retries_back_off_to_a_quarter_of_an_hour_except_for_not_yet() {
-    let pauses = |kind: JobKind, error: StepError| {
+    let pauses = |kind: StepKind, error: StepError| {
         let step = step("a", kind);
         let (view, mut memory) = (view(std::slice::from_ref(&step)), Memory::new(true));
         let tries = (0..3000).filter(|now| {
@@ -123,14 +123,14 @@ fn retries_back_off_to_a_quarter_of_an_hour_except_for_not_yet() {
         StepError::BrokeGates(String::new()),
     );
     let backoff = [60, 120, 240, 480, 900, 900];
-    assert_eq!(pauses(JobKind::Join, failed.clone()), backoff);
-    assert_eq!(pauses(JobKind::Once, failed), [30; 6]);
-    assert_eq!(pauses(JobKind::Once, broke), backoff);
+    assert_eq!(pauses(StepKind::Join, failed.clone()), backoff);
+    assert_eq!(pauses(StepKind::Once, failed), [30; 6]);
+    assert_eq!(pauses(StepKind::Once, broke), backoff);
 }
 
 #[test]
 fn only_the_first_retries_bring_the_next_check_forward() {
-    let apply = step("a", JobKind::Apply);
+    let apply = step("a", StepKind::Apply);
     let (mut view, mut memory) = (view(std::slice::from_ref(&apply)), Memory::new(true));
     view.settle = None;
     let intervals = Vec::from_iter((0..10).map(|_| {
@@ -142,7 +142,7 @@ fn only_the_first_retries_bring_the_next_check_forward() {
 
 #[test]
 fn progress_brings_only_a_workers_retry_of_not_yet_forward() {
-    let apply = step("a", JobKind::Apply);
+    let apply = step("a", StepKind::Apply);
     let view = view(std::slice::from_ref(&apply));
     for (retries, error, is_retried) in [
         (true, StepError::NotYet(String::new()), true),
@@ -162,7 +162,7 @@ fn progress_brings_only_a_workers_retry_of_not_yet_forward() {
 
 #[test]
 fn a_command_does_not_retry_until_a_roll_has_ended() {
-    let join = step("a", JobKind::Join);
+    let join = step("a", StepKind::Join);
     let (view, mut memory) = (view(std::slice::from_ref(&join)), Memory::new(false));
     fail(&mut memory, &join, 0);
     assert_eq!(runs(&view, &mut memory, 100_000), None);
@@ -172,7 +172,7 @@ fn a_command_does_not_retry_until_a_roll_has_ended() {
 
 #[test]
 fn a_step_that_succeeds_three_times_without_effect_counts_as_failed() {
-    let start = step("a", JobKind::Start);
+    let start = step("a", StepKind::Start);
     let (due, mut memory) = (view(std::slice::from_ref(&start)), Memory::new(true));
     for _ in 0..3 {
         assert_eq!(runs(&due, &mut memory, 0), Some(start.clone()));

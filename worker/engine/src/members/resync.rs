@@ -5,8 +5,8 @@ use windlass_model::ids::NodeName;
 use windlass_render::render::shell_quote;
 
 use super::answer::AnswerWord;
-use super::look::ComponentLook;
-use super::note::MembersNote;
+use super::check::MembershipCheck;
+use super::record::MembershipRecord;
 use super::table::{Table, Wait};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub enum ResyncRefusal {
 }
 
 impl<N: Ord + Clone> Table<N> {
-    fn resynced(&self, node: &N) -> Result<MembersNote<N>, ResyncRefusal> {
+    fn resynced(&self, node: &N) -> Result<MembershipRecord<N>, ResyncRefusal> {
         if !self.wanted.contains(node) {
             return Err(ResyncRefusal::NoMember);
         }
@@ -32,17 +32,17 @@ impl<N: Ord + Clone> Table<N> {
         if word == AnswerWord::In {
             return Err(ResyncRefusal::Healthy);
         }
-        let mut note = self.learned().left(node);
-        if self.inside().iter().all(|up| note.given_up.contains(*up)) {
+        let mut record = self.learned().left(node);
+        if self.inside().iter().all(|up| record.given_up.contains(*up)) {
             return Err(ResyncRefusal::NoSource);
         }
-        note.given_up.insert(node.clone());
-        Ok(note)
+        record.given_up.insert(node.clone());
+        Ok(record)
     }
 }
 
-impl ComponentLook<'_> {
-    /// Records that the node's data no longer counts. The notes must be written afterwards.
+impl MembershipCheck<'_> {
+    /// Records that the node's data no longer counts. The records must be written afterwards.
     pub fn resync(&mut self, node: &NodeName) -> Result<(), ResyncRefusal> {
         if !self.defined.contains(node) {
             return Err(ResyncRefusal::NoMember);
@@ -50,8 +50,8 @@ impl ComponentLook<'_> {
         if self.is_busy() {
             return Err(ResyncRefusal::Busy);
         }
-        self.table.note = self.table.resynced(node)?;
-        self.stored.update(&self.table.note, self.now);
+        self.table.record = self.table.resynced(node)?;
+        self.stored.update(&self.table.record, self.now);
         Ok(())
     }
 
@@ -94,16 +94,16 @@ mod tests {
         Table {
             wanted: vec![0, 1, 2],
             answers: answers.into_iter().enumerate().collect(),
-            note: [0, 1, 2]
+            record: [0, 1, 2]
                 .iter()
-                .fold(MembersNote::default(), MembersNote::came_in),
+                .fold(MembershipRecord::default(), MembershipRecord::came_in),
         }
     }
 
     #[test]
     fn only_the_named_member_loses_its_data() {
         let mut table = table(["in id=a", "out id=b", "out id=c"]);
-        table.note = table.resynced(&2).unwrap();
+        table.record = table.resynced(&2).unwrap();
         let steps = table.decide(true).steps.into_iter();
         let steps: Vec<_> = steps.map(|step| (step.node, step.verb)).collect();
         assert_eq!(steps, [(2, Verb::Join(0))]);

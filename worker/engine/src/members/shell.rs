@@ -1,5 +1,5 @@
 //! The shell texts that Windlass puts around a component's own: is a member in, and what is left for
-//! the next look.
+//! the next membership check.
 
 use windlass_model::gate::{Gate, GateScope, Probe, WatchOptions};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
@@ -98,7 +98,7 @@ fn mark(component: &ComponentName, due: DueMark) -> String {
     format!("mkdir -p {folder}\n: >{file}\nsync {file}\n")
 }
 
-/// Whether these commands leave the component's actions for a later look.
+/// Whether these commands leave the component's actions for a later membership check.
 pub(crate) fn defers(commands: &[Command], component: &ComponentName) -> bool {
     let mark = mark(component, DueMark::Apply);
     commands.iter().any(|command| command.run.body == mark)
@@ -119,7 +119,7 @@ pub(crate) fn unmark(commands: &[Command], component: &ComponentName) -> Option<
     })
 }
 
-/// Stands in a turn for commands that cannot run yet: a later look finds the mark.
+/// Stands in a turn for commands that cannot run yet: a later check finds the mark.
 pub fn later(component: &ComponentName, due: DueMark, label: String) -> Command {
     Command {
         component: component.clone(),

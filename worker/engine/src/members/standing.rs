@@ -17,7 +17,7 @@ pub struct Standing {
     #[schemars(with = "Option<String>")]
     pub founded: Option<Timestamp>,
     pub wait: Option<Wait<NodeName>>,
-    /// Since when something is waited for, if a look has noted it.
+    /// Since when something is waited for, if a membership check has recorded it.
     #[schemars(with = "Option<String>")]
     pub since: Option<Timestamp>,
     /// The node for `windlass bootstrap`, once it has waited for longer than a boot takes.

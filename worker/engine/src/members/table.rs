@@ -1,4 +1,4 @@
-//! The decision table: from the answers of all machines and their note to what each has to do next.
+//! The decision table: from the answers of all machines and their record to what each has to do next.
 //! Silence is never a no: while a machine that may know more does not answer, nothing is begun.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::answer::{Answer, AnswerWord};
-use super::note::MembersNote;
+use super::record::MembershipRecord;
 
 /// All that the table decides from.
 #[derive(Debug, Clone)]
@@ -16,11 +16,12 @@ pub struct Table<N> {
     pub wanted: Vec<N>,
     /// Every machine of the repository, with `None` for silence.
     pub answers: BTreeMap<N, Option<Answer<N>>>,
-    pub note: MembersNote<N>,
+    pub record: MembershipRecord<N>,
 }
 
+/// A step as the table decides it. A `MembershipStep` adds the commands.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct MemberStep<N> {
+pub struct TableStep<N> {
     /// Where it runs.
     pub node: N,
     pub verb: Verb<N>,
@@ -46,7 +47,7 @@ pub enum Wait<N> {
     Two(Vec<N>),
     /// These hold the data of another cluster.
     Foreign(Vec<N>),
-    /// These have noted data, and find none.
+    /// These have recorded data, and find none.
     Lost(Vec<N>),
     /// These do not come in.
     Late(Vec<N>),
@@ -54,7 +55,7 @@ pub enum Wait<N> {
     Silent(Vec<N>),
     /// These took part, and are empty machines now.
     Emptied(Vec<N>),
-    /// These do not answer, and their notes may tell of a cluster.
+    /// These do not answer, and their records may tell of a cluster.
     Unfounded(Vec<N>),
     /// It was to begin, and cannot any more.
     Beginner(N),
@@ -73,7 +74,7 @@ pub enum Wait<N> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision<N> {
     /// The first that changes something is done, then all are asked again.
-    pub steps: Vec<MemberStep<N>>,
+    pub steps: Vec<TableStep<N>>,
     pub wait: Option<Wait<N>>,
     /// With whom a person could go on: the node for `windlass bootstrap`.
     pub choice: Option<N>,
@@ -93,12 +94,12 @@ impl<N: Ord + Clone> Table<N> {
         all.filter(move |node| self.word(node) == Some(word))
     }
 
-    /// Those that say `in`, without strangers: machines that are not wanted, that the note does not name,
+    /// Those that say `in`, without strangers: machines that are not wanted, that the record does not name,
     /// and that no member counts. Any node can claim to hold the component and to be in.
     pub(super) fn inside(&self) -> Vec<&N> {
         let is_named = |node: &N| {
-            let begins = self.note.begins.as_ref() == Some(node);
-            begins || self.wanted.contains(node) || self.note.took_part.contains(node)
+            let begins = self.record.begins.as_ref() == Some(node);
+            begins || self.wanted.contains(node) || self.record.took_part.contains(node)
         };
         let named = only(self.saying(AnswerWord::In), is_named);
         let is_counted = |node: &N| {
@@ -117,7 +118,7 @@ impl<N: Ord + Clone> Table<N> {
         only(self.saying(AnswerWord::In), |node| !inside.contains(&node))
     }
 
-    /// Whether the two serve together, or all who are wanted do. What one has noted of the other is past then.
+    /// Whether the two serve together, or all who are wanted do. What one has recorded of the other is past then.
     pub(super) fn are_united(&self, one: &N, other: &N) -> bool {
         let is_in = |node: &N| self.word(node) == Some(AnswerWord::In);
         let serve = |one: &N, other: &N| is_in(one) && is_in(other) && self.together(one, other);
@@ -125,11 +126,11 @@ impl<N: Ord + Clone> Table<N> {
         serve(one, other) || self.wanted.first().is_some_and(all)
     }
 
-    /// Whether it takes no part by the note, and a member rests with the data of another cluster.
+    /// Whether it takes no part by the record, and a member rests with the data of another cluster.
     fn has_other_data(&self, node: &N) -> bool {
         let id = |own: &N| self.answer(own).map(|answer| &answer.id);
         let rests = |own: &N| self.word(own) == Some(AnswerWord::Out) && id(own) != id(node);
-        !self.note.took_part.contains(node) && self.note.members().any(rests)
+        !self.record.took_part.contains(node) && self.record.members().any(rests)
     }
 
     /// Two who are in: they name one id, and each counts the other.
@@ -145,58 +146,60 @@ impl<N: Ord + Clone> Table<N> {
         lists.flatten().cloned().collect()
     }
 
-    /// What the machines have to remember after this look.
-    pub fn learned(&self) -> MembersNote<N> {
-        let mut note = self.note.clone();
+    /// What the machines have to remember after this check.
+    pub fn learned(&self) -> MembershipRecord<N> {
+        let mut record = self.record.clone();
         let inside = self.inside();
         let mut counts = inside.clone();
-        counts.retain(|node| !note.given_up.contains(node));
+        counts.retain(|node| !record.given_up.contains(node));
         // Given up, but in while surely nobody else is: it counts after all.
-        let is_alone = counts.is_empty() && note.members().all(|node| self.word(node).is_some());
+        let is_alone = counts.is_empty() && record.members().all(|node| self.word(node).is_some());
         if is_alone {
             // Not if a person gave it up for one that is only out.
             counts = only(inside.clone(), |node| !self.has_other_data(node));
         }
         let is_one = |first: &&&N| counts.iter().all(|node| self.together(first, node));
         let Some(first) = counts.first().filter(is_one) else {
-            return note;
+            return record;
         };
         let mut cluster = inside.clone();
         cluster.retain(|node| self.together(first, node));
         let listed = self.listed(&cluster);
-        note.took_part.retain(|node| {
+        record.took_part.retain(|node| {
             let is_out = self.word(node) == Some(AnswerWord::Out);
             listed.is_empty() || listed.contains(node) || self.wanted.contains(node) || is_out
         });
         let is_empty =
             |node: &N| matches!(self.word(node), Some(AnswerWord::None | AnswerWord::Lost));
-        let overtaken = note.begins.take().filter(is_empty);
-        note.given_up.extend(overtaken);
-        cluster.into_iter().fold(note, MembersNote::came_in)
+        let overtaken = record.begins.take().filter(is_empty);
+        record.given_up.extend(overtaken);
+        cluster.into_iter().fold(record, MembershipRecord::came_in)
     }
 
     /// A person's word: what `node` holds counts, also if that is nothing, and nobody else is waited
     /// for. `None` if it does not answer, or others serve without it.
-    pub fn chosen(&self, node: &N) -> Option<MembersNote<N>> {
-        let (mut note, word) = (self.learned(), self.word(node)?);
+    pub fn chosen(&self, node: &N) -> Option<MembershipRecord<N>> {
+        let (mut record, word) = (self.learned(), self.word(node)?);
         if word == AnswerWord::In {
             // Who is silent may be in.
             let heard = self.answers.keys().filter(|own| self.word(own).is_some());
             let is_kept =
                 |own: &N| self.word(own) == Some(AnswerWord::In) && self.together(node, own);
             for other in heard.filter(|own| *own != node && !is_kept(own)) {
-                note.took_part.remove(other);
-                note.given_up.insert(other.clone());
+                record.took_part.remove(other);
+                record.given_up.insert(other.clone());
             }
-            note.took_part.retain(|own| self.answers.contains_key(own));
-            return Some(note.came_in(node));
+            record
+                .took_part
+                .retain(|own| self.answers.contains_key(own));
+            return Some(record.came_in(node));
         }
-        let serves = |own: &N| note.took_part.contains(own) || !note.given_up.contains(own);
+        let serves = |own: &N| record.took_part.contains(own) || !record.given_up.contains(own);
         if self.inside().into_iter().any(serves) {
             return None;
         }
-        let all = self.answers.keys().chain(&note.took_part);
-        Some(MembersNote {
+        let all = self.answers.keys().chain(&record.took_part);
+        Some(MembershipRecord {
             took_part: BTreeSet::from_iter((word == AnswerWord::Out).then(|| node.clone())),
             given_up: all.filter(|own| *own != node).cloned().collect(),
             begins: Some(node.clone()),
@@ -206,9 +209,9 @@ impl<N: Ord + Clone> Table<N> {
     /// `settled`: no answer has changed for a while.
     pub fn decide(&self, settled: bool) -> Decision<N> {
         let mut table = self.clone();
-        table.note = self.learned();
+        table.record = self.learned();
         // A person has said that these may be empty.
-        for node in table.note.given_up.iter().chain(&table.note.begins) {
+        for node in table.record.given_up.iter().chain(&table.record.begins) {
             if let Some(Some(answer)) = table.answers.get_mut(node)
                 && answer.word == AnswerWord::Lost
             {
@@ -239,20 +242,20 @@ fn only<'a, N>(nodes: impl IntoIterator<Item = &'a N>, is: impl Fn(&N) -> bool) 
     nodes.into_iter().filter(|node| is(node)).collect()
 }
 
-fn step<N: Clone>(node: &N, verb: Verb<N>) -> MemberStep<N> {
+fn step<N: Clone>(node: &N, verb: Verb<N>) -> TableStep<N> {
     let node = node.clone();
-    MemberStep { node, verb }
+    TableStep { node, verb }
 }
 
 impl<'a, N: Ord + Clone> Rows<'a, N> {
     fn new(table: &'a Table<N>, settled: bool) -> Self {
-        let (note, wanted) = (&table.note, &table.wanted);
-        let others = note.took_part.iter().filter(|own| !wanted.contains(own));
+        let (record, wanted) = (&table.record, &table.wanted);
+        let others = record.took_part.iter().filter(|own| !wanted.contains(own));
         let everybody: Vec<&N> = wanted.iter().chain(others).collect();
-        let counts = |node: &N| !note.given_up.contains(node);
+        let counts = |node: &N| !record.given_up.contains(node);
         let says = |node: &N, word| table.word(node) == Some(word);
         let is_silent = |node: &N| {
-            table.word(node).is_none() && (note.took_part.contains(node) || counts(node))
+            table.word(node).is_none() && (record.took_part.contains(node) || counts(node))
         };
         let all = || everybody.iter().copied();
         Self {
@@ -271,7 +274,7 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
         if let Some(member) = staying.or_else(|| self.inside.first().copied()) {
             return self.around(member);
         }
-        let begins = self.table.note.begins.as_ref();
+        let begins = self.table.record.begins.as_ref();
         let chosen = begins.and_then(|first| self.with_beginner(first));
         chosen.unwrap_or_else(|| self.without_anybody())
     }
@@ -305,7 +308,7 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
     }
 
     /// Everybody else comes in.
-    fn following(&self, first: &N) -> Vec<MemberStep<N>> {
+    fn following(&self, first: &N) -> Vec<TableStep<N>> {
         let starts = self.out.iter().filter(|node| **node != first);
         let known = [&self.inside, &self.out, &self.lost];
         let joins = self.table.wanted.iter().filter(|node| {
@@ -357,12 +360,12 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
         }
     }
 
-    fn steps_around(&self, member: &N, listed: &BTreeSet<N>, foreign: &[&N]) -> Vec<MemberStep<N>> {
+    fn steps_around(&self, member: &N, listed: &BTreeSet<N>, foreign: &[&N]) -> Vec<TableStep<N>> {
         let table = self.table;
         let forget = |node: &N| step(member, Verb::Forget(node.clone()));
         // These serve on apart from those who count, or might elect with an empty machine.
         let given_up = only(table.saying(AnswerWord::In), |n| {
-            table.note.given_up.contains(n)
+            table.record.given_up.contains(n)
         });
         let unwanted = only(self.out.clone(), |node| !self.is_wanted(node));
         let stopped = given_up.into_iter().chain(unwanted);
@@ -381,7 +384,7 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
                 steps.extend(listed.contains(node).then(|| forget(node)));
                 steps.push(step(node, Verb::Remove));
             }
-            let strangers = only(table.strangers(), |n| !table.note.given_up.contains(n));
+            let strangers = only(table.strangers(), |n| !table.record.given_up.contains(n));
             steps.extend(strangers.into_iter().map(|node| step(node, Verb::Remove)));
         }
         steps
@@ -396,11 +399,11 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
 
     /// Somebody was chosen to begin, and it is not done. `None` if that choice has lapsed.
     fn with_beginner(&self, first: &N) -> Option<Decision<N>> {
-        let note = &self.table.note;
+        let record = &self.table.record;
         let Some(word) = self.table.word(first) else {
             return Some(self.waits(Wait::Silent(vec![first.clone()])));
         };
-        if word == AnswerWord::None && note.took_part.contains(first) {
+        if word == AnswerWord::None && record.took_part.contains(first) {
             return Some(self.waits(Wait::Beginner(first.clone())));
         }
         if let Some(wait) = self.missing() {
@@ -410,13 +413,13 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
             return Some(self.begun_by(first));
         }
         // What a person gave up was given up for this one alone.
-        (!note.given_up.is_empty()).then(|| self.waits(Wait::Beginner(first.clone())))
+        (!record.given_up.is_empty()).then(|| self.waits(Wait::Beginner(first.clone())))
     }
 
     /// Strangers that serve, or hold another cluster's data. Their word is not taken, but it may be true.
     fn rivals(&self) -> Vec<&'a N> {
         let table = self.table;
-        let is_given_up = |node: &N| table.note.given_up.contains(node);
+        let is_given_up = |node: &N| table.record.given_up.contains(node);
         let mut all = table.strangers();
         all.retain(|node| !(is_given_up(node) && table.has_other_data(node)));
         all.extend(table.saying(AnswerWord::Out).filter(|node| {
@@ -443,7 +446,7 @@ impl<'a, N: Ord + Clone> Rows<'a, N> {
         if !strangers.is_empty() {
             return self.waits(Wait::Foreign(owned(&strangers)));
         }
-        let emptied = only(table.note.members(), |n| {
+        let emptied = only(table.record.members(), |n| {
             table.word(n) == Some(AnswerWord::None)
         });
         if !emptied.is_empty() {

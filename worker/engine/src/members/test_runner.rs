@@ -16,9 +16,9 @@ use windlass_render::render::component_test_runner::{Test, TestCache, cases};
 use windlass_render::render::shell_quote;
 
 use super::answer::Answer;
-use super::job::JobKind;
-use super::note::MembersNote;
+use super::record::MembershipRecord;
 use super::shell;
+use super::step::StepKind;
 use super::table::Table;
 
 const SILENT: &str = "silent";
@@ -87,7 +87,7 @@ fn steps(test: &Test<'_>, folder: &Folder, wanted: &At<Vec<String>>) -> Option<F
     let mut table = Table::<NodeName> {
         wanted: Vec::new(),
         answers: BTreeMap::new(),
-        note: MembersNote::default(),
+        record: MembershipRecord::default(),
     };
     for (name, said) in &test.case.given.machines {
         let said = said.as_str().unwrap_or_default();
@@ -106,8 +106,8 @@ fn steps(test: &Test<'_>, folder: &Folder, wanted: &At<Vec<String>>) -> Option<F
     let decision = table.decide(true);
     let waits = decision.wait.map_or("", |_| ", and it waits");
     let steps = decision.steps.into_iter();
-    let steps = steps.map(|step| (step.node, JobKind::from(step.verb)));
-    let steps = steps.filter(|(_, kind)| forgets || !matches!(kind, JobKind::Forget(_)));
+    let steps = steps.map(|step| (step.node, StepKind::from(step.verb)));
+    let steps = steps.filter(|(_, kind)| forgets || !matches!(kind, StepKind::Forget(_)));
     let steps: Vec<String> = steps.map(|(node, kind)| kind.words(&node)).collect();
     let what = format!("the steps are [{}]{waits}", steps.join(", "));
     (steps != wanted.value).then(|| test.failed(wanted, what))

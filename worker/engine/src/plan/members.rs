@@ -13,7 +13,7 @@ use windlass_model::release::{Command, ReleaseComponent};
 
 use super::input::Input;
 use super::{Skipped, Turn};
-use crate::members::{Answer, AnswerWord, MembersNote, StoredNote, Witnesses, shell};
+use crate::members::{Answer, AnswerWord, MembershipRecord, StoredRecord, Witnesses, shell};
 use crate::observed::{DueMark, StateReply};
 
 type Turns = BTreeMap<NodeName, Turn>;
@@ -25,9 +25,9 @@ pub(super) struct System<'a> {
     /// In the cluster's order.
     wanted: Vec<&'a NodeName>,
     inside: BTreeSet<&'a NodeName>,
-    note: MembersNote<NodeName>,
+    record: MembershipRecord<NodeName>,
     /// Who was wanted when a roll ended last.
-    noted: Vec<NodeName>,
+    recorded: Vec<NodeName>,
 }
 
 pub(super) fn systems<'a>(input: &'a Input<'a>) -> Vec<System<'a>> {
@@ -48,22 +48,22 @@ impl<'a> System<'a> {
             name,
             wanted: Vec::new(),
             inside: BTreeSet::new(),
-            note: MembersNote::default(),
-            noted: Vec::new(),
+            record: MembershipRecord::default(),
+            recorded: Vec::new(),
         };
         let order = || input.outline.order.iter();
         system.wanted = order().filter(|n| system.target(n).is_some()).collect();
         let stored = system.believed();
-        (system.note, system.noted) = (stored.note(), stored.wanted().to_vec());
+        (system.record, system.recorded) = (stored.record(), stored.wanted().to_vec());
         system.inside = order().filter(|node| system.says_in(node)).collect();
         system
     }
 
-    fn believed(&self) -> StoredNote {
+    fn believed(&self) -> StoredRecord {
         let (observed, order) = (self.input.observed, &self.input.outline.order);
         let copies = observed.nodes.keys().filter_map(|node| {
             let own = observed.state(node)?.components.get(self.name)?;
-            Some((node, StoredNote::read(Some(own.note.as_ref()?)).ok()?))
+            Some((node, StoredRecord::read(Some(own.record.as_ref()?)).ok()?))
         });
         // A commit that ends it names nobody.
         let members = order.iter().filter(|node| match self.wanted.is_empty() {
@@ -84,14 +84,14 @@ impl<'a> System<'a> {
         release.meta.component(self.name)
     }
 
-    /// A preview asks no `state`, and goes by the note.
+    /// A preview asks no `state`, and goes by the membership record.
     fn says_in(&self, node: &NodeName) -> bool {
         let state = self.input.observed.state(node);
         let own = state.and_then(|state| state.components.get(self.name));
         let is_member = self.held(node).is_some_and(|own| own.members.is_some());
         let Some(reply) = self.reply(node) else {
-            let is_noted = own.is_none() || self.note.members().any(|own| own == node);
-            return is_member && is_noted;
+            let is_recorded = own.is_none() || self.record.members().any(|own| own == node);
+            return is_member && is_recorded;
         };
         reply.said.as_deref().is_ok_and(AnswerWord::is_in)
     }
@@ -115,7 +115,7 @@ impl<'a> System<'a> {
     }
 
     fn members(&self) -> BTreeSet<&NodeName> {
-        // Where the system does not tell whom it counts, nothing ever takes a dead one off the note.
+        // Where the system does not tell whom it counts, nothing ever takes a dead one off the record.
         let lists = self.inside.iter().any(|node| {
             let said = self.reply(node).and_then(|own| own.said.as_deref().ok());
             said.is_some_and(|said| said.contains(" members="))
@@ -123,7 +123,7 @@ impl<'a> System<'a> {
         let counts =
             |node: &&NodeName| lists || self.wanted.contains(node) || self.held(node).is_some();
         let inside = self.inside.iter().copied();
-        inside.chain(self.note.members().filter(counts)).collect()
+        inside.chain(self.record.members().filter(counts)).collect()
     }
 
     fn reply(&self, node: &NodeName) -> Option<&'a StateReply> {
@@ -232,11 +232,12 @@ impl<'a> System<'a> {
         let mut all = self.wanted.iter().chain(&leavers);
         // Before the others' firewalls and meshes drop it, while it still counts. Only once: their turns may
         // bring a corrected `forget`.
-        let is_news = leavers.iter().any(|node| self.noted.contains(node));
+        let is_news = leavers.iter().any(|node| self.recorded.contains(node));
         let leaves_now = is_news && all.all(|node| self.is_in(node));
         // Any node can claim to be in.
-        let is_known =
-            |node: &&&NodeName| self.wanted.contains(node) || self.note.took_part.contains(**node);
+        let is_known = |node: &&&NodeName| {
+            self.wanted.contains(node) || self.record.took_part.contains(**node)
+        };
         let inside = self.inside.iter().filter(is_known).count();
         let stays_whole = absent.is_empty() || inside > absent.len() + 2;
         let held = turns.iter().filter_map(|(node, turn)| {
@@ -360,7 +361,7 @@ impl<'a> System<'a> {
     }
 }
 
-/// Replaces a component's commands and gates in a turn by a mark that a later look finds.
+/// Replaces a component's commands and gates in a turn by a mark that a later membership check finds.
 pub(super) fn defer(turn: &mut Turn, name: &ComponentName, is_new: bool, label: String) {
     let mark = shell::later(name, DueMark::Apply, label);
     let replace = |commands: &mut Vec<Command>, is_due: bool| {

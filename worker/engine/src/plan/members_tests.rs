@@ -145,9 +145,9 @@ fn a_rollback_leaves_nothing_due_of_a_new_component() {
 #[test]
 fn a_restart_waits_where_no_majority_would_be_left() {
     let mut fixture = fixture(IN, |_| vec![member("db")]);
-    let noted = br#"{"machines":{"c":{"at":"2026-01-01T00:00:00Z","value":{"took_part":true,"given_up":false}}}}"#;
+    let recorded = br#"{"machines":{"c":{"at":"2026-01-01T00:00:00Z","value":{"took_part":true,"given_up":false}}}}"#;
     let own = fixture.state("c").components.values_mut().next().unwrap();
-    (own.note, own.reply) = (Some(noted.to_vec()), Some(says("out")));
+    (own.record, own.reply) = (Some(recorded.to_vec()), Some(says("out")));
     let plan = fixture.plan();
     let why = "its turn waits for c: a restart here would leave 1 of 3 members of db";
     assert_eq!(skipped(&plan), [format!("a: {why}"), format!("b: {why}")]);
@@ -163,12 +163,12 @@ fn a_restart_waits_where_no_majority_would_be_left() {
 #[test]
 fn a_node_that_only_claims_to_be_in_makes_no_majority() {
     let names = ["a", "b", "c", "d", "e"];
-    let noted = br#"{"machines":{"d":{"at":"2026-01-01T00:00:00Z","value":{"took_part":true,"given_up":false}}}}"#;
+    let recorded = br#"{"machines":{"d":{"at":"2026-01-01T00:00:00Z","value":{"took_part":true,"given_up":false}}}}"#;
     let states = names.map(|name| {
         let mut state = state(Some(&with(name, "old", vec![member("db")])));
         let own = state.components.entry("db".parse().unwrap()).or_default();
         own.reply = Some(says(if name == "d" { "out" } else { "in" }));
-        own.note = Some(noted.to_vec());
+        own.record = Some(recorded.to_vec());
         (name, state)
     });
     let new = |name| {
@@ -203,16 +203,16 @@ fn who_leaves_goes_before_any_turn_and_somebody_must_stay() {
         move |name: &str| Vec::from_iter(names.contains(name).then(|| member("db")))
     };
     let mut leaving = fixture(IN, kept("ab"));
-    // Once that is noted, the others need not wait any more.
+    // Once that is recorded, the others need not wait any more.
     assert_eq!(skipped(&leaving.plan()).len(), 1);
-    let noted = br#"{"wanted":{"at":"2026-01-01T00:00:00Z","value":["a","b","c"]}}"#;
+    let recorded = br#"{"wanted":{"at":"2026-01-01T00:00:00Z","value":["a","b","c"]}}"#;
     leaving
         .state("a")
         .components
         .values_mut()
         .next()
         .unwrap()
-        .note = Some(noted.to_vec());
+        .record = Some(recorded.to_vec());
     let plan = leaving.plan();
     assert!(plan.turns.is_empty() && !plan.findings.has_errors());
     assert_eq!(skipped(&plan)[0], "a: its turn waits until c has left db");

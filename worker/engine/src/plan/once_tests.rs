@@ -8,7 +8,7 @@ use windlass_model::release::Release;
 
 use super::fixtures::{PlanFixture, bundle, cluster, component, node, now, release, state};
 use super::{Plan, PlanningContext};
-use crate::members::{ComponentLook, JobKind, Machines};
+use crate::members::{Machines, MembershipCheck, StepKind};
 use crate::observed::{DueMark, NodeObservation, Observed};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
@@ -91,10 +91,10 @@ fn between_rolls_it_waits_on_a_node_that_is_behind() {
             order: NAMES.map(node).to_vec(),
             ..Machines::default()
         };
-        let mut look = ComponentLook::new(&job, (&machines, &observed), None, now());
-        look.set_release_fences(fences);
-        look.due(true, |_, _| true)
+        let mut check = MembershipCheck::new(&job, (&machines, &observed), None, now());
+        check.set_release_fences(fences);
+        check.due(true, |_, _| true)
     };
     assert_eq!(due([3, 3, 2]), []);
-    assert_eq!(due([2, 2, 3]), [(node("c"), JobKind::Once)]);
+    assert_eq!(due([2, 2, 3]), [(node("c"), StepKind::Once)]);
 }

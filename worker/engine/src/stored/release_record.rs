@@ -14,7 +14,7 @@ use crate::releases::{NodeReleases, ReleaseRecord};
 pub const RECORD_NAME: &str = "windlass-releases";
 
 pub fn stored_record(state: &NodeState) -> Option<&[u8]> {
-    state.components.get(RECORD_NAME)?.note.as_deref()
+    state.components.get(RECORD_NAME)?.record.as_deref()
 }
 
 /// The agent takes a text as complete if its last line is `}`.

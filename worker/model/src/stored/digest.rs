@@ -20,7 +20,7 @@ pub fn release_digest(release: &ReleaseMeta, files: &BTreeMap<NodePath, FileMeta
     for component in &release.stored_components() {
         let packages = component.packages.join(" ");
         parts.push(format!("{} {packages}", component.name));
-        if component.needs_looks() || is_tasks(component) {
+        if component.needs_membership_checks() || is_tasks(component) {
             let commands = (
                 &component.apply,
                 &component.drain,

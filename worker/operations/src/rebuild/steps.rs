@@ -7,10 +7,10 @@ use anyhow::{Context as _, Result, bail, ensure};
 use futures_util::future::LocalBoxFuture;
 use jiff::Timestamp;
 use windlass_adapters::probe;
-use windlass_engine::members::{AnswerWord, ComponentLook, Machines};
+use windlass_engine::members::{AnswerWord, Machines, MembershipCheck};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_service::members::write_notes;
+use windlass_service::members::write_records;
 use windlass_service::roll::{Probes, observe};
 
 use crate::Exit;
@@ -59,20 +59,21 @@ pub(super) async fn allow_bootstraps(
     };
     let (nodes, machines) = (session.nodes(model)?, Machines::from_model(model));
     let observed = observe::glance(&*nodes, &machines.order).await;
-    for component in ComponentLook::components(&observed) {
+    for component in MembershipCheck::components(&observed) {
         let (members, rolled_out) = wanted.of(component);
         let (seen, now) = ((&machines, &observed), Timestamp::now());
-        let mut look = ComponentLook::new(component, seen, Some((members, rolled_out)), now);
+        let mut check = MembershipCheck::new(component, seen, Some((members, rolled_out)), now);
         let are_empty = members.iter().all(|node| {
-            let answer = look.answers().get(node).and_then(Option::as_ref);
+            let answer = check.answers().get(node).and_then(Option::as_ref);
             lost.contains(node) && answer.is_some_and(|answer| answer.word == AnswerWord::None)
         });
         let Some(first) = members.first().filter(|_| are_empty) else {
             continue;
         };
-        look.choose(first)
+        check
+            .choose(first)
             .with_context(|| format!("{component} cannot be bootstrapped now"))?;
-        if let Some((node, error)) = write_notes(&*nodes, &mut look).await.first() {
+        if let Some((node, error)) = write_records(&*nodes, &mut check).await.first() {
             bail!("cannot record the bootstrap of {component} on {node}: {error}");
         }
     }

@@ -106,7 +106,7 @@ impl Folder {
     }
 
     /// Whether something of it may be asked or run between rolls, whatever it comes after.
-    pub fn needs_looks(&self) -> bool {
+    pub fn needs_membership_checks(&self) -> bool {
         let own = &self.definition;
         own.members.is_some()
             || own.apply.iter().any(Action::is_once)

@@ -43,7 +43,7 @@ impl HealthTopology {
         let (mut placement, mut dependencies) = (BTreeMap::new(), BTreeSet::new());
         for folder in components.iter() {
             let (name, definition) = (folder.name(), &folder.definition);
-            if folder.needs_looks() || !definition.units.is_empty() {
+            if folder.needs_membership_checks() || !definition.units.is_empty() {
                 placement.insert(name.clone(), folder.nodes(&model));
             }
             for earlier in &definition.after {

@@ -1,7 +1,7 @@
 //! How components with members stand, and what a person can do about it.
 
 use jiff::ZonedDateTime;
-use windlass_engine::members::{JobKind, Standing, Wait};
+use windlass_engine::members::{Standing, StepKind, Wait};
 use windlass_model::ids::NodeName;
 
 use super::failure;
@@ -186,18 +186,18 @@ pub(crate) fn last_resort(standing: &Standing, choice: &NodeName) -> Option<Step
 }
 
 /// A step that is done. `founded`: somebody was in before.
-pub fn done(node: &NodeName, kind: &JobKind, founded: bool) -> String {
+pub fn done(node: &NodeName, kind: &StepKind, founded: bool) -> String {
     match kind {
-        JobKind::Bootstrap if founded => format!("bootstrapped again on {node}"),
-        JobKind::Bootstrap => format!("bootstrapped on {node}"),
-        JobKind::Join => format!("{node} joined"),
-        JobKind::Start => format!("{node} is back"),
-        JobKind::Wake => format!("started on {node}"),
-        JobKind::Invite(other) => format!("{node} invited {other}"),
-        JobKind::Forget(other) => format!("{node} forgot {other}"),
-        JobKind::Remove => format!("{node} left"),
-        JobKind::Apply => format!("applied on {node}"),
-        JobKind::Once => format!("{node} ran the cluster-wide actions"),
+        StepKind::Bootstrap if founded => format!("bootstrapped again on {node}"),
+        StepKind::Bootstrap => format!("bootstrapped on {node}"),
+        StepKind::Join => format!("{node} joined"),
+        StepKind::Start => format!("{node} is back"),
+        StepKind::Wake => format!("started on {node}"),
+        StepKind::Invite(other) => format!("{node} invited {other}"),
+        StepKind::Forget(other) => format!("{node} forgot {other}"),
+        StepKind::Remove => format!("{node} left"),
+        StepKind::Apply => format!("applied on {node}"),
+        StepKind::Once => format!("{node} ran the cluster-wide actions"),
     }
 }
 

@@ -14,7 +14,7 @@ mod heap;
 mod history_digest;
 mod keys;
 mod last_pass;
-mod lookout;
+mod membership_monitor;
 pub mod mirror_upkeep;
 pub mod notifications;
 pub mod operator_requests;

@@ -31,7 +31,7 @@ use super::deploy_handler::{DeployHandler, DriftHandler};
 use super::dns_survey::DnsSurvey;
 use super::follow::task::ProgressTask;
 use super::health_monitor::HealthMonitor;
-use super::lookout::Lookout;
+use super::membership_monitor::MembershipMonitor;
 use super::mirror_upkeep::MirrorUpkeep;
 use super::operator_requests::DATABASE;
 use super::queue_survey::{BrokerSurvey, DeadEventSurvey};
@@ -196,7 +196,7 @@ fn start_monitors(
     driver.spawn(name, MirrorUpkeep::new(config, cluster, deployer));
     driver.spawn(
         name,
-        Lookout::new(Arc::clone(deployer), rolled.clone(), Arc::clone(&querying)),
+        MembershipMonitor::new(Arc::clone(deployer), rolled.clone(), Arc::clone(&querying)),
     );
     let sweep = Duration::from_secs(config.sweep.get().max(1).into());
     driver.spawn(

@@ -1,4 +1,4 @@
-//! A cheap substitute for a look while every member is healthy: one call to each node tells whether
+//! A cheap substitute for a membership check while all are healthy: one call to each node tells whether
 //! a unit, a record or the release has changed. Health checks go on querying the members themselves.
 
 use std::time::Duration;
@@ -9,9 +9,9 @@ use windlass_adapters::ports::NodeWriter;
 use windlass_engine::observed::Observed;
 use windlass_model::shell::shell_quote;
 
-/// Between two looks, which also bring the records of nodes that are no members up to date.
+/// Between two checks, which also bring the records of nodes that are no members up to date.
 const LONGEST_CALM: Duration = Duration::from_secs(300);
-/// A slower node gets a look, which a dead one must not delay.
+/// A slower node gets a check, which a dead one must not delay.
 const SECONDS: u32 = 2;
 /// Takes the units as arguments. Each start of a unit has a new `InvocationID`.
 const SCRIPT: &str = r#"systemctl show --property=ActiveState,InvocationID -- "$@"
@@ -19,9 +19,9 @@ cd "${WINDLASS_ROOT:-/var/lib/windlass}"
 stat -c '%N %i %z' current components/*/note components/*/due-* 2>/dev/null || true
 "#;
 
-/// Begins with a look that found every member healthy.
+/// Begins with a check that found every member healthy.
 pub(crate) struct Calm {
-    /// From before that look, so that it hides no change.
+    /// From before that check, so that it hides no change.
     fingerprint: Option<String>,
     began: Instant,
 }

@@ -1,6 +1,6 @@
-//! One round over the components that need looks: ask all machines, note what was learned, do the first
-//! steps that are due. The worker and `windlass roll` repeat it. While a step is overdue, the round
-//! goes on looking after the other components.
+//! One round over the components that need membership checks: ask all machines, record what was
+//! learned, do the first steps that are due. The worker and `windlass roll` repeat it. While a step is
+//! overdue, the round goes on looking after the other components.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,8 +16,8 @@ use windlass_engine::members::policy::{
     self, LONGEST_INTERVAL, MembershipAction, MembershipPause, SHORTEST_INTERVAL,
 };
 use windlass_engine::members::{
-    ComponentLook, ComponentMemory, ComponentView, DueStep, JobKind, Machines, Standing, StepBatch,
-    Wait, Watched,
+    ComponentMemory, ComponentView, DueStep, Machines, MembershipCheck, Standing, StepBatch,
+    StepKind, Wait, Watched,
 };
 use windlass_engine::observed::Observed;
 use windlass_model::collect::CollectMap as _;
@@ -25,7 +25,7 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::Model;
 use windlass_render::component::Components;
 
-use super::jobs;
+use super::execution;
 use super::listener::{Listener, StepHost};
 use super::memory::Memory;
 use super::probing::failing;
@@ -37,7 +37,7 @@ const LONGEST_PAUSE: Duration = LONGEST_INTERVAL.unsigned_abs();
 /// The running steps need the nodes' processors.
 const PAUSE_BESIDE_STEPS: Duration = Duration::from_secs(10);
 
-/// Who has which component in a commit. Only these, and whom their notes name, are believed as members.
+/// Who has which component in a commit. Only these, and whom their records name, are believed as members.
 #[derive(Debug, Clone)]
 pub struct Wanted {
     nodes: BTreeMap<ComponentName, Vec<NodeName>>,
@@ -46,9 +46,11 @@ pub struct Wanted {
 }
 
 impl Wanted {
-    /// `None` if no node has a component that needs looks.
+    /// `None` if no node has a component that needs membership checks.
     pub fn new(model: &Model, components: &Components, rolled_out: Timestamp) -> Option<Self> {
-        let all = components.iter().filter(|own| own.needs_looks());
+        let all = components
+            .iter()
+            .filter(|own| own.needs_membership_checks());
         let all = all.map(|folder| (folder, folder.nodes(model)));
         let all: Vec<_> = all.filter(|(_, nodes)| !nodes.is_empty()).collect();
         let systems = all
@@ -59,7 +61,7 @@ impl Wanted {
         (!all.is_empty()).then_some(Self { nodes, rolled_out })
     }
 
-    /// As a look takes it.
+    /// As `MembershipCheck::new` takes it.
     pub fn of(&self, component: &ComponentName) -> (&[NodeName], Timestamp) {
         let nodes = self.nodes.get(component).map(Vec::as_slice);
         (nodes.unwrap_or_default(), self.rolled_out)
@@ -72,7 +74,7 @@ pub struct Round {
     pub standings: Vec<Standing>,
     /// A step was done.
     pub changed: bool,
-    /// Something is on its way, so a look soon may find more to do.
+    /// Something is on its way, so a check soon may find more to do.
     pub is_busy: bool,
     pub pause: Duration,
 }
@@ -95,29 +97,29 @@ pub struct Keeper<'a, N, P> {
     pub listener: &'a dyn Listener,
 }
 
-fn looks<'a>(
+fn checks<'a>(
     (machines, observed): (&'a Machines, &'a Observed),
     wanted: Option<&Wanted>,
-) -> Vec<ComponentLook<'a>> {
-    let look = |name| {
+) -> Vec<MembershipCheck<'a>> {
+    let check = |name| {
         let wanted = wanted.map(|own| own.of(name));
-        ComponentLook::new(name, (machines, observed), wanted, Timestamp::now())
+        MembershipCheck::new(name, (machines, observed), wanted, Timestamp::now())
     };
-    ComponentLook::components(observed)
+    MembershipCheck::components(observed)
         .into_iter()
-        .map(look)
+        .map(check)
         .collect()
 }
 
-fn views(looks: &[ComponentLook<'_>]) -> Vec<ComponentView> {
-    looks.iter().map(|look| look.view(looks)).collect()
+fn views(checks: &[MembershipCheck<'_>]) -> Vec<ComponentView> {
+    checks.iter().map(|check| check.view(checks)).collect()
 }
 
 async fn watched<N: NodeWriter, P: Prober>(
     probes: &Probes<'_, N, P>,
-    look: &ComponentLook<'_>,
+    check: &MembershipCheck<'_>,
 ) -> Vec<Watched> {
-    let failing = failing(probes, look.watch()).await;
+    let failing = failing(probes, check.watch()).await;
     failing.into_iter().map(|(_, watched)| watched).collect()
 }
 
@@ -129,21 +131,21 @@ pub(crate) async fn membership<N: NodeWriter>(
     observed: &mut Observed,
 ) -> (Vec<Standing>, BTreeMap<ComponentName, NodeName>) {
     observe::members(nodes, observed).await;
-    let first = views(&looks((machines, observed), wanted));
+    let first = views(&checks((machines, observed), wanted));
     if first.iter().any(ComponentView::is_split_brain) {
         // One that has just come in is not yet counted by who was asked a moment before.
         tokio::time::sleep(SHORT_PAUSE).await;
         observe::members(nodes, observed).await;
     }
-    let (all, mut standings) = (looks((machines, observed), wanted), Vec::new());
-    for look in &all {
-        let view = look.view(&all);
-        let mut standing = look.standing(true, view.settled_steps());
+    let (all, mut standings) = (checks((machines, observed), wanted), Vec::new());
+    for check in &all {
+        let view = check.view(&all);
+        let mut standing = check.standing(true, view.settled_steps());
         for (node, kind) in view.settled_steps() {
-            if let Some(script) = look.read_failure(kind)
+            if let Some(script) = check.read_failure(kind)
                 && let Ok((_, printed)) = nodes.run(node, &script, MARK_SECONDS).await
             {
-                let failure = ComponentLook::noted_failure(node, kind, &printed);
+                let failure = MembershipCheck::noted_failure(node, kind, &printed);
                 standing.failed.extend(failure);
             }
         }
@@ -152,19 +154,19 @@ pub(crate) async fn membership<N: NodeWriter>(
     }
     let choices = all
         .iter()
-        .filter_map(|look| Some((look.component.clone(), look.prompt_choice()?)));
+        .filter_map(|check| Some((check.component.clone(), check.prompt_choice()?)));
     (standings, choices.collect_map())
 }
 
 /// Adds the action's step to the batch, if it may run with the others. Links are probed only for a bootstrap.
 fn admit(
     batch: &mut StepBatch,
-    look: &ComponentLook<'_>,
+    check: &MembershipCheck<'_>,
     action: &MembershipAction<DueStep>,
 ) -> bool {
     match action {
-        MembershipAction::Run((_, kind)) => batch.admit(look, kind),
-        MembershipAction::ProbeLinks => batch.admit(look, &JobKind::Bootstrap),
+        MembershipAction::Run((_, kind)) => batch.admit(check, kind),
+        MembershipAction::ProbeLinks => batch.admit(check, &StepKind::Bootstrap),
         MembershipAction::Wait(_) => false,
     }
 }
@@ -177,48 +179,48 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     pub(crate) async fn round_in(&self, host: Option<&dyn StepHost>, memory: &mut Memory) -> Round {
         let observed = self.observe(memory, &[]).await;
         let probes_watch = memory.querying.is_none();
-        let mut looks = looks((self.machines, &observed), self.wanted);
-        self.read_fences(&observed, &mut looks).await;
-        let (views, now) = (views(&looks), Timestamp::now());
+        let mut checks = checks((self.machines, &observed), self.wanted);
+        self.read_fences(&observed, &mut checks).await;
+        let (views, now) = (views(&checks), Timestamp::now());
         // For all at once, so that their answers settle also while an earlier component has steps.
-        let actions: Vec<_> = looks
+        let actions: Vec<_> = checks
             .iter()
             .zip(&views)
-            .map(|(look, view)| policy::next(view, memory.of(look.component), now))
+            .map(|(check, view)| policy::next(view, memory.of(check.component), now))
             .collect();
         let mut round = Round {
             pause: LONGEST_PAUSE,
             ..Round::default()
         };
         let (mut batch, mut steps) = (StepBatch::default(), Vec::new());
-        for ((look, mut view), action) in looks.iter_mut().zip(views).zip(actions) {
-            let memory = memory.of(look.component);
+        for ((check, mut view), action) in checks.iter_mut().zip(views).zip(actions) {
+            let memory = memory.of(check.component);
             if !steps.is_empty() {
-                if admit(&mut batch, look, &action) {
-                    let next = self.probe_links(look, &mut view, action, memory, now);
+                if admit(&mut batch, check, &action) {
+                    let next = self.probe_links(check, &mut view, action, memory, now);
                     if let Next::Run(step) = Box::pin(next).await {
-                        steps.push((look, step));
+                        steps.push((check, step));
                     }
                 }
                 continue;
             }
-            jobs::write_notes(self.probes.nodes, look).await;
-            let next = self.probe_links(look, &mut view, action, memory, now);
+            execution::write_records(self.probes.nodes, check).await;
+            let next = self.probe_links(check, &mut view, action, memory, now);
             let (waiting, cut_off) = match Box::pin(next).await {
                 Next::Wait { pause, cut_off } => (pause, cut_off),
                 Next::Run(step) => {
-                    batch.admit(look, &step.1);
-                    steps.push((look, step));
+                    batch.admit(check, &step.1);
+                    steps.push((check, step));
                     continue;
                 }
             };
-            let mut standing = look.standing(waiting.settled, view.settled_steps());
+            let mut standing = check.standing(waiting.settled, view.settled_steps());
             if waiting.vetoed {
                 standing.wait = Some(Wait::Unconnected(cut_off));
             }
             standing.failed = view.failures(memory);
             if probes_watch {
-                standing.watched.extend(watched(&self.probes, look).await);
+                standing.watched.extend(watched(&self.probes, check).await);
             }
             round
                 .standings
@@ -232,12 +234,12 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         Box::pin(self.run_steps(steps, &observed, host, memory)).await
     }
 
-    async fn read_fences(&self, observed: &Observed, looks: &mut [ComponentLook<'_>]) {
+    async fn read_fences(&self, observed: &Observed, checks: &mut [MembershipCheck<'_>]) {
         let mut components = observed.states().flat_map(|it| it.components.values());
         if components.any(|component| !component.due.is_empty()) {
             let fences = observe::release_fences(self.probes.nodes, observed).await;
-            for look in looks {
-                look.set_release_fences(fences.clone());
+            for check in checks {
+                check.set_release_fences(fences.clone());
             }
         }
     }
@@ -245,7 +247,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     /// Probes the links that the policy's action depends on, and asks it again.
     async fn probe_links(
         &self,
-        look: &ComponentLook<'_>,
+        check: &MembershipCheck<'_>,
         view: &mut ComponentView,
         mut action: MembershipAction<DueStep>,
         memory: &mut ComponentMemory,
@@ -255,14 +257,14 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         loop {
             match action {
                 MembershipAction::Run(step) => {
-                    if !Box::pin(self.starts_isolated_member(look, &step)).await {
+                    if !Box::pin(self.starts_isolated_member(check, &step)).await {
                         return Next::Run(step);
                     }
                     view.postpone(&step);
                 }
                 MembershipAction::Wait(pause) => return Next::Wait { pause, cut_off },
                 MembershipAction::ProbeLinks => {
-                    cut_off = self.cut_off(look).await;
+                    cut_off = self.cut_off(check).await;
                     view.set_connected(cut_off.is_empty());
                 }
             }
@@ -279,8 +281,8 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         observed
     }
 
-    async fn cut_off(&self, look: &ComponentLook<'_>) -> Vec<NodeName> {
-        let failing = failing(&self.probes, look.lines()).await;
+    async fn cut_off(&self, check: &MembershipCheck<'_>) -> Vec<NodeName> {
+        let failing = failing(&self.probes, check.lines()).await;
         let mut nodes: Vec<NodeName> = failing.into_iter().map(|(node, _)| node.clone()).collect();
         nodes.dedup();
         nodes
@@ -288,11 +290,11 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
 
     /// Such a start would fail and leave the service stopped, for a backoff that outlasts the
     /// partition. A member that keeps running rejoins as soon as a link is back.
-    async fn starts_isolated_member(&self, look: &ComponentLook<'_>, step: &DueStep) -> bool {
-        let (node, JobKind::Start) = step else {
+    async fn starts_isolated_member(&self, check: &MembershipCheck<'_>, step: &DueStep) -> bool {
+        let (node, StepKind::Start) = step else {
             return false;
         };
-        let links: Vec<_> = look
+        let links: Vec<_> = check
             .links_to_members(node)
             .into_iter()
             .map(|gate| (node, gate))
@@ -327,9 +329,9 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
             tokio::select! {
                 () = &mut first, if !is_first_over => is_first_over = true,
                 Some(()) = later.next() => {}
-                () = runner.until_look_is_due() => {
+                () = runner.until_check_is_due() => {
                     if let Some(no_roll) = still_no_roll.upgrade() {
-                        later.push(Box::pin(self.look_beside(&runner, no_roll)));
+                        later.push(Box::pin(self.check_beside(&runner, no_roll)));
                     }
                 }
             }
@@ -341,7 +343,7 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
     }
 
     /// Looks after the components without a running step, and runs the steps that need not wait.
-    async fn look_beside(&self, runner: &StepRunner<'_, N, P>, no_roll: NoRoll<'_>) {
+    async fn check_beside(&self, runner: &StepRunner<'_, N, P>, no_roll: NoRoll<'_>) {
         let mut state = runner.state.lock().await;
         // That step may have ended just now, and a waiting roll must not find it begun again.
         if !state.has_overdue_step() {
@@ -349,23 +351,23 @@ impl<N: NodeWriter, P: Prober> Keeper<'_, N, P> {
         }
         let (busy, mut batch) = (state.busy_components(), state.later_batch());
         let observed = self.observe(state.memory, &busy).await;
-        let mut looks = looks((self.machines, &observed), self.wanted);
-        let (views, now) = (views(&looks), Timestamp::now());
+        let mut checks = checks((self.machines, &observed), self.wanted);
+        let (views, now) = (views(&checks), Timestamp::now());
         let (mut steps, mut pause) = (Vec::new(), LONGEST_PAUSE);
-        for (look, mut view) in looks.iter_mut().zip(views) {
-            if busy.contains(look.component) {
+        for (check, mut view) in checks.iter_mut().zip(views) {
+            if busy.contains(check.component) {
                 continue;
             }
-            let memory = state.memory.of(look.component);
+            let memory = state.memory.of(check.component);
             let action = policy::next(&view, memory, now);
-            let next = Box::pin(self.probe_links(look, &mut view, action, memory, now)).await;
+            let next = Box::pin(self.probe_links(check, &mut view, action, memory, now)).await;
             match next {
-                Next::Run(step) if batch.admit(look, &step) => steps.push((look, step)),
+                Next::Run(step) if batch.admit(check, &step) => steps.push((check, step)),
                 Next::Run(_) => {}
                 Next::Wait { pause: own, .. } => pause = pause.min(own.interval.unsigned_abs()),
             }
         }
-        state.next_look = Instant::now() + pause.max(PAUSE_BESIDE_STEPS);
+        state.next_check = Instant::now() + pause.max(PAUSE_BESIDE_STEPS);
         runner.run(state, steps, &observed, no_roll).await;
     }
 }

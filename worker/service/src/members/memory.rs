@@ -1,4 +1,4 @@
-//! What a keeper remembers from look to look. Losing it costs only time.
+//! What a keeper remembers from check to check. Losing it costs only time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //! `windlass_engine::members` decides.
 
 mod calm;
-mod jobs;
+mod execution;
 mod keeper;
 mod listener;
 mod memory;
@@ -13,7 +13,7 @@ mod stall;
 mod steps;
 
 pub(crate) use calm::Calm;
-pub use jobs::write_notes;
+pub use execution::write_records;
 pub(crate) use keeper::membership;
 pub use keeper::{Keeper, Round, Wanted};
 pub use listener::Listener;

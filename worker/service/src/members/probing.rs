@@ -10,7 +10,7 @@ use windlass_engine::members::{DeferredStep, Watched};
 use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
 
-use super::jobs::NotDone;
+use super::execution::NotDone;
 use crate::roll::Probes;
 
 /// sshd allows ten sessions in one connection.
@@ -49,21 +49,27 @@ pub(super) enum Ran {
 /// that would restart a slow service again and again.
 pub(super) async fn run_deferred<N: NodeWriter, P: Prober>(
     probes: &Probes<'_, N, P>,
-    step: &mut DeferredStep<'_>,
+    deferred: &mut DeferredStep<'_>,
 ) -> Result<Ran, NotDone> {
-    let job = step.job();
-    let (_, mark) = probes.nodes.run(&job.node, &step.read_mark(), 10).await?;
-    if step.restore(&mark) {
+    let step = deferred.step();
+    let (_, mark) = probes
+        .nodes
+        .run(&step.node, &deferred.read_mark(), 10)
+        .await?;
+    if deferred.restore(&mark) {
         return Ok(Ran::Earlier);
     }
-    let mut excusable = step.gates();
-    excusable.retain(|(_, gate)| step.may_excuse(&gate.label));
+    let mut excusable = deferred.gates();
+    excusable.retain(|(_, gate)| deferred.may_excuse(&gate.label));
     for (_, gate) in failing(probes, excusable).await {
-        step.excuse(&gate.label);
+        deferred.excuse(&gate.label);
     }
-    probes.nodes.carry_out(&job, &[]).await?;
+    probes.nodes.carry_out(&step, &[]).await?;
     // Noted at once: a worker that dies while it probes must not excuse what the step broke.
-    probes.nodes.carry_out(&step.conclusion(false), &[]).await?;
+    probes
+        .nodes
+        .carry_out(&deferred.conclusion(false), &[])
+        .await?;
     Ok(Ran::Now)
 }
 

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use windlass_adapters::ports::NodeWriter;
-use windlass_engine::members::{ComponentLook, DueStep, JobKind, StepWork, leaves_serving_members};
+use windlass_engine::members::{
+    DueStep, MembershipCheck, StepKind, StepWork, leaves_serving_members,
+};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::shell::shell_quote;
 
@@ -27,13 +29,13 @@ pub(super) struct StallWatch {
 
 impl StallWatch {
     /// `None` for a step whose interruption could leave a serving member drained or stopped.
-    pub(super) fn of(look: &ComponentLook<'_>, (node, kind): &DueStep) -> Option<Self> {
-        let job = look.job(node, kind.clone())?;
-        let units = Vec::from_iter(job.units.iter().map(|unit| shell_quote(unit)));
-        let invitation = look.invitation(node).filter(|_| *kind == JobKind::Join);
+    pub(super) fn of(check: &MembershipCheck<'_>, (node, kind): &DueStep) -> Option<Self> {
+        let step = check.step(node, kind.clone())?;
+        let units = Vec::from_iter(step.units.iter().map(|unit| shell_quote(unit)));
+        let invitation = check.invitation(node).filter(|_| *kind == StepKind::Join);
         leaves_serving_members(kind).then(|| Self {
-            component: job.component,
-            node: job.node,
+            component: step.component,
+            node: step.node,
             inviter: invitation.map(|(member, _)| member),
             units: units.join(" "),
         })

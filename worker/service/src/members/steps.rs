@@ -10,12 +10,12 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::members::policy::LONGEST_INTERVAL;
-use windlass_engine::members::{ComponentLook, DueStep, LaterBatch, OVERDUE_AFTER, RunningStep};
+use windlass_engine::members::{DueStep, LaterBatch, MembershipCheck, OVERDUE_AFTER, RunningStep};
 use windlass_engine::observed::Observed;
 use windlass_model::ids::{ComponentName, Digest};
 use windlass_report::report;
 
-use super::jobs::{self, NotDone};
+use super::execution::{self, NotDone};
 use super::listener::{Listener, StepHost};
 use super::memory::Memory;
 use super::probing::{self, Ran};
@@ -28,7 +28,7 @@ const TICK: Duration = Duration::from_secs(1);
 
 /// Keeps this process from rolling until the last step has dropped it.
 pub(super) type NoRoll<'a> = Arc<MutexGuard<'a, ()>>;
-pub(super) type PlannedSteps<'l, 'o> = Vec<(&'l mut ComponentLook<'o>, DueStep)>;
+pub(super) type PlannedSteps<'l, 'o> = Vec<(&'l mut MembershipCheck<'o>, DueStep)>;
 
 struct BegunStep {
     step: RunningStep,
@@ -38,10 +38,10 @@ struct BegunStep {
     precedes_roll: bool,
 }
 
-/// A look locks it, so that no step counts as ended which the look may have seen half way.
+/// A check locks it, so that no step counts as ended which the check may have seen half way.
 pub(super) struct RoundState<'a> {
     pub(super) memory: &'a mut Memory,
-    pub(super) next_look: Instant,
+    pub(super) next_check: Instant,
     /// A step was done.
     pub(super) changed: bool,
     running: BTreeMap<ComponentName, BegunStep>,
@@ -66,8 +66,8 @@ impl RoundState<'_> {
         running.any(|it| it.precedes_roll && it.at.elapsed() >= OVERDUE_AFTER)
     }
 
-    fn is_look_due(&self) -> bool {
-        Instant::now() >= self.next_look && self.has_overdue_step()
+    fn is_check_due(&self) -> bool {
+        Instant::now() >= self.next_check && self.has_overdue_step()
     }
 }
 
@@ -91,7 +91,7 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
             host,
             state: Mutex::new(RoundState {
                 memory,
-                next_look: Instant::now(),
+                next_check: Instant::now(),
                 changed: false,
                 running: BTreeMap::new(),
             }),
@@ -99,18 +99,18 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
     }
 
     /// Ends when the other services have waited long enough for a running step.
-    pub(super) async fn until_look_is_due(&self) {
+    pub(super) async fn until_check_is_due(&self) {
         loop {
             sleep(TICK).await;
             let mut state = self.state.lock().await;
-            if state.is_look_due() {
-                state.next_look = Instant::now() + LONGEST_INTERVAL.unsigned_abs();
+            if state.is_check_due() {
+                state.next_check = Instant::now() + LONGEST_INTERVAL.unsigned_abs();
                 return;
             }
         }
     }
 
-    /// `state`: locked since the look that chose the steps.
+    /// `state`: locked since the check that chose the steps.
     pub(super) async fn run(
         &self,
         mut state: MutexGuard<'_, RoundState<'a>>,
@@ -121,18 +121,18 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
         let precedes_roll =
             state.running.is_empty() || !self.host.is_some_and(StepHost::is_roll_waiting);
         let mut running = Vec::new();
-        for (look, step) in steps {
+        for (check, step) in steps {
             let begun = BegunStep {
-                step: RunningStep::new(look, &step),
+                step: RunningStep::new(check, &step),
                 words: step.1.words(&step.0),
                 at: Instant::now(),
                 precedes_roll,
             };
-            self.listener.begins(look.component, &begun.words);
-            state.running.insert(look.component.clone(), begun);
+            self.listener.begins(check.component, &begun.words);
+            state.running.insert(check.component.clone(), begun);
             self.show_running(&state);
             let (inherited, no_roll) = (state.memory.left_gates(&step.0), Arc::clone(&no_roll));
-            running.push(self.run_and_record(look, observed, step, inherited, no_roll));
+            running.push(self.run_and_record(check, observed, step, inherited, no_roll));
         }
         drop((state, no_roll));
         join_all(running).await;
@@ -148,14 +148,14 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
 
     async fn run_and_record(
         &self,
-        look: &mut ComponentLook<'_>,
+        check: &mut MembershipCheck<'_>,
         observed: &Observed,
         step: DueStep,
         inherited: BTreeSet<Digest>,
         no_roll: NoRoll<'_>,
     ) {
-        let (component, watch) = (look.component, StallWatch::of(look, &step));
-        let running = Box::pin(self.run_step(look, observed, &step, inherited, no_roll));
+        let (component, watch) = (check.component, StallWatch::of(check, &step));
+        let running = Box::pin(self.run_step(check, observed, &step, inherited, no_roll));
         let result = match (&watch, self.host) {
             (Some(watch), Some(host)) => tokio::select! {
                 result = running => result,
@@ -172,7 +172,7 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
                     state.memory.leave_gates(&step.0, gates);
                 }
                 state.memory.succeeded(component, step, now);
-                (state.changed, state.next_look) = (true, Instant::now());
+                (state.changed, state.next_check) = (true, Instant::now());
             }
             Err(NotDone::Stale(_)) => {}
             Err(NotDone::Failed(error)) => {
@@ -189,18 +189,21 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
     /// Returns the gates that a deferred step leaves to the node's next.
     async fn run_step(
         &self,
-        look: &mut ComponentLook<'_>,
+        check: &mut MembershipCheck<'_>,
         observed: &Observed,
         (node, kind): &DueStep,
         inherited: BTreeSet<Digest>,
         no_roll: NoRoll<'_>,
     ) -> Result<Option<BTreeSet<Digest>>, NotDone> {
-        let component = look.component;
-        let (words, founded) = (kind.words(node), look.standing(true, &[]).founded.is_some());
-        let mut deferred = look.deferred_after(node, kind, inherited);
+        let component = check.component;
+        let (words, founded) = (
+            kind.words(node),
+            check.standing(true, &[]).founded.is_some(),
+        );
+        let mut deferred = check.deferred_after(node, kind, inherited);
         let ran = match &mut deferred {
             Some(deferred) => probing::run_deferred(self.probes, deferred).await,
-            None => jobs::perform(self.probes.nodes, (look, observed), (node, kind))
+            None => execution::perform(self.probes.nodes, (check, observed), (node, kind))
                 .await
                 .map(|()| Ran::Now),
         };
@@ -221,7 +224,7 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
             Err(NotDone::Failed(error)) => {
                 let why = error.to_string();
                 self.listener.failed(component, &words, &why);
-                if let Some(script) = look.note_failure(kind, &why) {
+                if let Some(script) = check.note_failure(kind, &why) {
                     // Only `windlass status` misses it.
                     drop(self.probes.nodes.run(node, &script, MARK_SECONDS).await);
                 }

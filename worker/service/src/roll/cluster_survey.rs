@@ -37,7 +37,7 @@ pub struct ClusterSurvey {
     pub version: u64,
     /// `None` until the nodes were asked, for which a commit must have been planned.
     pub nodes: Option<Arc<NodeSurvey>>,
-    /// `None` until the first look.
+    /// `None` until the first membership check.
     pub members: Option<Arc<MemberSurvey>>,
     pub broker_away: Option<Timestamp>,
     /// `None` while they cannot be read.
@@ -191,7 +191,7 @@ impl SurveyCache {
         }
     }
 
-    /// After a look that left out components whose state is changing. They stay as they were found
+    /// After a membership check that left out components whose state is changing. They stay as they were found
     /// last, because a step that was tried has not made them well.
     pub(crate) fn put_some_standings(
         &self,
@@ -208,7 +208,7 @@ impl SurveyCache {
         self.put_standings(cluster, &all.into_values().collect::<Vec<_>>(), now);
     }
 
-    /// After a look.
+    /// After a membership check.
     pub fn put_standings(&self, cluster: &ClusterName, standings: &[Standing], now: Timestamp) {
         self.change(cluster, |survey| {
             let before = survey.members.take().unwrap_or_default();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::plant::{ALL, Kind, Machine, Plant, Service, Set, each, has, those};
 
-/// What happened and to whom, the plant after it, and the machines whose notes went too.
+/// What happened and to whom, the plant after it, and the machines whose records went too.
 pub(super) type Event = ((&'static str, Set), Plant, Set);
 
 fn subsets(set: Set) -> impl Iterator<Item = Set> {

@@ -2,12 +2,12 @@
 //! wanted at first), the system on them, and a worker that remembers nothing. From each situation all is
 //! mended, and then all must come in. Tables and rules that are known to be wrong must be caught.
 //!
-//! Not in the model: a `state` or a note that says something wrong, clocks that differ, lines cut into three
+//! Not in the model: a `state` or a record that says something wrong, clocks that differ, lines cut into three
 //! parts, two workers at once, and the order of a whole roll.
 
 mod events;
-mod notes;
 mod plant;
+mod records;
 mod rules;
 mod stories;
 mod worker;
@@ -64,13 +64,13 @@ fn whole_series_of_wrong_tables_and_rules_is_caught() {
     let flaws = [
         Flaw::SilenceIsANo,
         Flaw::IdStays,
-        Flaw::NoNote,
-        Flaw::NoSecondLook,
+        Flaw::NoRecord,
+        Flaw::NoSecondCheck,
         Flaw::LinesUnasked,
         Flaw::NotAskedAgain,
         Flaw::NoneIsBelieved,
-        Flaw::WholeNoteCounts,
-        Flaw::OnlyWorkerNotes,
+        Flaw::WholeRecordCounts,
+        Flaw::OnlyWorkerRecords,
         Flaw::WordLapses,
     ];
     are_caught(&flaws, Kind::ByHand);

@@ -63,7 +63,7 @@ pub(super) struct Machine {
     pub(super) data: Option<Data>,
     /// On a disk that is not mounted.
     pub(super) away: Option<Data>,
-    /// It has noted that it holds data.
+    /// It has recorded that it holds data.
     pub(super) marked: bool,
     /// Its data went with a machine or below a disk, and it was not in since.
     pub(super) bereft: bool,

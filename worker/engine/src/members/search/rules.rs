@@ -1,18 +1,20 @@
-//! The table and the rules of the note as the model asks them, as they are or with a flaw.
+//! The table and the rules of the record as the model asks them, as they are or with a flaw.
 
 use std::collections::BTreeSet;
 
 use super::plant::{ALL, Kind, Plant, Service, Set, each, has};
-use crate::members::{Answer, AnswerWord, Decision, MemberStep, MembersNote, Table, Verb, Wait};
+use crate::members::{
+    Answer, AnswerWord, Decision, MembershipRecord, Table, TableStep, Verb, Wait,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flaw {
     SilenceIsANo,
     /// The first in order, not the furthest.
     FirstBegins,
-    NoNote,
+    NoRecord,
     /// It begins again without waiting for the answers to settle.
-    NoSecondLook,
+    NoSecondCheck,
     /// No gate proves the lines, and who starts looks for its old company.
     LinesUnasked,
     /// A machine does not answer `state` once more before its step.
@@ -20,14 +22,14 @@ pub(super) enum Flaw {
     /// Also where a disk is missing.
     NoneIsBelieved,
     /// The newest copy counts as a whole, not line by line.
-    WholeNoteCounts,
-    /// A machine does not note by itself that its step is done.
-    OnlyWorkerNotes,
+    WholeRecordCounts,
+    /// A machine does not record by itself that its step is done.
+    OnlyWorkerRecords,
     /// After a person's word.
     IdStays,
     /// And what it gave up stays given up.
     WordLapses,
-    /// Who is to found is noted as one who took part.
+    /// Who is to found is recorded as one who took part.
     FounderTookPart,
     WaitsWithoutPosition,
     FailureHoldsUpOthers,
@@ -36,23 +38,23 @@ pub(super) enum Flaw {
     IdsAlone,
 }
 
-/// A note as a node stores it: (time, value) for each machine, and last for who begins.
+/// A record as a node stores it: (time, value) for each machine, and last for who begins.
 pub(super) type Lines = [(u8, u8); 5];
 
-pub(super) fn note(lines: Lines) -> MembersNote<usize> {
+pub(super) fn record(lines: Lines) -> MembershipRecord<usize> {
     let with = |bit: u8| each(ALL).filter(|i| lines[*i].1 & bit != 0).collect();
-    MembersNote {
+    MembershipRecord {
         took_part: with(1),
         given_up: with(2),
         begins: usize::from(lines[4].1).checked_sub(1),
     }
 }
 
-pub(super) fn values(note: &MembersNote<usize>) -> [u8; 5] {
+pub(super) fn values(record: &MembershipRecord<usize>) -> [u8; 5] {
     let is = |set: &BTreeSet<usize>, i| u8::from(set.contains(&i));
     std::array::from_fn(|i| match i {
-        4 => note.begins.map_or(0, |first| first as u8 + 1),
-        _ => is(&note.took_part, i) + 2 * is(&note.given_up, i),
+        4 => record.begins.map_or(0, |first| first as u8 + 1),
+        _ => is(&record.took_part, i) + 2 * is(&record.given_up, i),
     })
 }
 
@@ -114,21 +116,21 @@ impl Rules {
         Table {
             wanted: each(wanted).collect(),
             answers: each(ALL).map(|i| (i, answer(i))).collect(),
-            note: if self.has(Flaw::NoNote) {
-                MembersNote::default()
+            record: if self.has(Flaw::NoRecord) {
+                MembershipRecord::default()
             } else {
-                note(lines)
+                record(lines)
             },
         }
     }
 
     pub(super) fn decide(self, mut table: Table<usize>, calm: bool) -> Decision<usize> {
-        let mut decision = table.decide(calm || self.has(Flaw::NoSecondLook));
+        let mut decision = table.decide(calm || self.has(Flaw::NoSecondCheck));
         match (self.flaw, &decision.wait) {
             (Some(Flaw::WordLapses), Some(Wait::Beginner(first)))
                 if !table.wanted.contains(first) =>
             {
-                table.note.begins = None;
+                table.record.begins = None;
                 return table.decide(calm);
             }
             (Some(Flaw::WaitsWithoutPosition), Some(Wait::NoMajority)) => decision.steps.clear(),
@@ -144,17 +146,17 @@ impl Rules {
 
     pub(super) fn before(
         self,
-        step: &MemberStep<usize>,
-        mut note: MembersNote<usize>,
-    ) -> MembersNote<usize> {
+        step: &TableStep<usize>,
+        mut record: MembershipRecord<usize>,
+    ) -> MembershipRecord<usize> {
         match step.verb {
             Verb::Bootstrap if self.has(Flaw::FounderTookPart) => {
-                note.took_part.insert(step.node);
-                note
+                record.took_part.insert(step.node);
+                record
             }
-            Verb::Bootstrap => note.before_bootstrap(&step.node),
-            Verb::Join(_) => note.before_join(&step.node),
-            _ => note,
+            Verb::Bootstrap => record.before_bootstrap(&step.node),
+            Verb::Join(_) => record.before_join(&step.node),
+            _ => record,
         }
     }
 }

@@ -76,7 +76,7 @@ impl Search {
         if let Err(broken) = self.comes_in(world) {
             moves.push((("all is mended", 0), Err(broken)));
         }
-        let (worker, seen) = (&self.worker, self.worker.look(world));
+        let (worker, seen) = (&self.worker, self.worker.check(world));
         let first = worker.first_step(world);
         let first = first.as_ref();
         let whom = first.map_or(0, |step| 1 << step.node);
@@ -134,7 +134,7 @@ impl Search {
         let mut all = Vec::new();
         for (what, plant, blank) in events(world.plant, world.wanted, self.worker.rules.kind) {
             let mut new = World { plant, ..world };
-            each(blank).for_each(|i| new.notes[i] = Lines::default());
+            each(blank).for_each(|i| new.records[i] = Lines::default());
             all.push((what, new.tidy()));
         }
         if world.deaf != 0 {
@@ -184,14 +184,14 @@ impl Search {
             if those(world.wanted, serves) != 0 {
                 break;
             }
-            let choice = worker.look(&world).decision.choice.filter(|_| typed < 2);
+            let choice = worker.check(&world).decision.choice.filter(|_| typed < 2);
             let choice = choice.ok_or("stuck: it waits, and no line helps")?;
             let histories: BTreeSet<u8> = each(plant.holding())
                 .map(|i| plant.data(i).history)
                 .collect();
             let is_bereft = plant.machines.iter().any(|own| own.bereft);
-            // What no wanted machine has ever noted looks the same as what the others have made up.
-            let is_blank = |i: usize| world.notes[i].iter().all(|line| line.0 == 0);
+            // What no wanted machine has ever recorded looks the same as what the others have made up.
+            let is_blank = |i: usize| world.records[i].iter().all(|line| line.0 == 0);
             let is_hearsay =
                 plant.holding() & !world.wanted != 0 && each(world.wanted).all(is_blank);
             if !is_bereft && !is_hearsay && histories.len() < 2 && world.chosen.is_none() {

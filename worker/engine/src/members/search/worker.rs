@@ -6,15 +6,15 @@ use std::rc::Rc;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::notes;
 use super::plant::{ALL, Broken, Data, Kind, Plant, Service, Set, each, has, is_majority, those};
+use super::records;
 use super::rules::{self, Flaw, Lines, Rules};
 use crate::members::policy::{
     self, MembershipAction, MembershipMemory, MembershipView, PolicyStep, StepError,
 };
-use crate::members::{Decision, MemberStep, MembersNote, Verb};
+use crate::members::{Decision, MembershipRecord, TableStep, Verb};
 
-pub(super) type Step = MemberStep<usize>;
+pub(super) type Step = TableStep<usize>;
 
 const SETTLE: SignedDuration = SignedDuration::from_mins(1);
 
@@ -65,7 +65,7 @@ impl Pass {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct World {
     pub(super) plant: Plant,
-    pub(super) notes: [Lines; 4],
+    pub(super) records: [Lines; 4],
     pub(super) wanted: Set,
     /// The machines that the worker does not reach.
     pub(super) deaf: Set,
@@ -81,8 +81,8 @@ impl World {
     }
 
     /// Gives the lines that differ a time that is later than all.
-    fn dated(&self, mut lines: Lines, old: [u8; 5], new: &MembersNote<usize>) -> Lines {
-        let now = self.notes.as_flattened().iter().map(|line| line.0).max();
+    fn dated(&self, mut lines: Lines, old: [u8; 5], new: &MembershipRecord<usize>) -> Lines {
+        let now = self.records.as_flattened().iter().map(|line| line.0).max();
         let new = rules::values(new);
         for n in (0..5).filter(|n| old[*n] != new[*n]) {
             lines[n] = (now.unwrap_or(0) + 1, new[n]);
@@ -92,7 +92,7 @@ impl World {
 
     /// Times count only by their order.
     pub(super) fn tidy(mut self) -> Self {
-        let lines = self.notes.as_flattened_mut();
+        let lines = self.records.as_flattened_mut();
         let times = lines.iter().fold(1_u64, |set, line| set | 1 << line.0);
         for line in lines {
             line.0 = (times & ((1 << line.0) - 1)).count_ones() as u8;
@@ -111,10 +111,10 @@ pub(super) enum Ending {
 pub(super) struct Seen {
     pub(super) decision: Decision<usize>,
     stored: [u8; 5],
-    learned: MembersNote<usize>,
+    learned: MembershipRecord<usize>,
 }
 
-/// The notes of those that are reached, who these are, and who is wanted.
+/// The records of those that are reached, who these are, and who is wanted.
 type Copies = ([Lines; 4], Set, Set);
 
 type Question = (Plant, Set, Set, bool, [u8; 5]);
@@ -136,27 +136,27 @@ impl Worker {
     }
 
     fn read(&self, world: &World, reached: Set) -> Lines {
-        let copies = each(reached).map(|i| world.notes[i]);
-        if self.rules.has(Flaw::WholeNoteCounts) {
+        let copies = each(reached).map(|i| world.records[i]);
+        if self.rules.has(Flaw::WholeRecordCounts) {
             return copies
                 .max_by_key(|copy| copy.iter().copied().max())
                 .unwrap_or_default();
         }
         let mut heard = [Lines::default(); 4];
-        each(reached).for_each(|i| heard[i] = world.notes[i]);
+        each(reached).for_each(|i| heard[i] = world.records[i]);
         let mut believed = self.believed.borrow_mut();
         let believed = believed.entry((heard, reached, world.wanted));
-        *believed.or_insert_with(|| notes::believed(&heard, reached, world.wanted))
+        *believed.or_insert_with(|| records::believed(&heard, reached, world.wanted))
     }
 
     /// The lines that differ are written anew on all that are reached.
-    fn write(&self, world: &mut World, reached: Set, old: [u8; 5], new: &MembersNote<usize>) {
+    fn write(&self, world: &mut World, reached: Set, old: [u8; 5], new: &MembershipRecord<usize>) {
         let lines = world.dated(self.read(world, reached), old, new);
         for i in each(reached) {
-            let is_ahead = (0..5).any(|n| world.notes[i][n].0 > lines[n].0);
-            world.notes[i] = if is_ahead && !self.rules.has(Flaw::WholeNoteCounts) {
+            let is_ahead = (0..5).any(|n| world.records[i][n].0 > lines[n].0);
+            world.records[i] = if is_ahead && !self.rules.has(Flaw::WholeRecordCounts) {
                 let table = self.rules.table(&world.plant, reached, world.wanted, lines);
-                notes::copy_for((&world.notes, i), lines, |j| !table.are_united(&i, &j))
+                records::copy_for((&world.records, i), lines, |j| !table.are_united(&i, &j))
             } else {
                 lines
             };
@@ -164,7 +164,7 @@ impl Worker {
         *world = world.tidy();
     }
 
-    pub(super) fn look(&self, world: &World) -> Rc<Seen> {
+    pub(super) fn check(&self, world: &World) -> Rc<Seen> {
         let reached = world.reached();
         let lines = self.read(world, reached);
         let stored = lines.map(|line| line.1);
@@ -188,11 +188,11 @@ impl Worker {
         (step, before): (&Step, &World),
         ending: Ending,
     ) -> Result<World, Broken> {
-        let (seen, reached, i) = (self.look(before), world.reached(), step.node);
-        let note = &seen.learned;
-        let chosen = world.chosen == Some(i as u8) && note.begins == Some(i);
+        let (seen, reached, i) = (self.check(before), world.reached(), step.node);
+        let record = &seen.learned;
+        let chosen = world.chosen == Some(i as u8) && record.begins == Some(i);
         let is_awaited = |j| {
-            note.took_part.contains(&j) || (has(world.wanted, j) && !note.given_up.contains(&j))
+            record.took_part.contains(&j) || (has(world.wanted, j) && !record.given_up.contains(&j))
         };
         let needed = match step.verb {
             Verb::Join(member) => 1 << member,
@@ -203,7 +203,7 @@ impl Worker {
             &mut world,
             reached,
             seen.stored,
-            &self.rules.before(step, note.clone()),
+            &self.rules.before(step, record.clone()),
         );
         world.calm = false;
         let is_as_seen = self.rules.has(Flaw::NotAskedAgain)
@@ -213,8 +213,8 @@ impl Worker {
         }
         let is_done = self.work(&mut world.plant, step, chosen, ending == Ending::HalfWay)?;
         let is_lost = ending == Ending::ReportLost;
-        if is_done && !(is_lost && self.rules.has(Flaw::OnlyWorkerNotes)) {
-            let own = rules::note(world.notes[i]);
+        if is_done && !(is_lost && self.rules.has(Flaw::OnlyWorkerRecords)) {
+            let own = rules::record(world.records[i]);
             let old = rules::values(&own);
             let new = if step.verb == Verb::Remove {
                 own.left(&i)
@@ -222,7 +222,7 @@ impl Worker {
                 own.came_in(&i)
             };
             if is_lost {
-                world.notes[i] = world.dated(world.notes[i], old, &new);
+                world.records[i] = world.dated(world.records[i], old, &new);
                 world = world.tidy();
             } else {
                 self.write(&mut world, reached, old, &new);
@@ -234,7 +234,7 @@ impl Worker {
         Ok(world)
     }
 
-    /// Whether the machine has something to note afterwards.
+    /// Whether the machine has something to record afterwards.
     fn work(
         &self,
         plant: &mut Plant,
@@ -340,11 +340,11 @@ impl Worker {
     /// The first step that the policy takes and that changes something, else a minute passes;
     /// `None` if that has, too.
     pub(super) fn act(&self, world: &World) -> Result<Option<World>, Broken> {
-        let (seen, kind) = (self.look(world), self.rules.kind);
+        let (seen, kind) = (self.check(world), self.rules.kind);
         let mut pass = self.pass(world, &seen);
         while let Some(step) = pass.next_step() {
             let new = self.carry_out(*world, (&step, world), Ending::Whole)?;
-            if (new.plant, new.notes) != (world.plant, world.notes) {
+            if (new.plant, new.records) != (world.plant, world.records) {
                 return Ok(Some(new));
             }
             if self.rules.has(Flaw::FailureHoldsUpOthers) {
@@ -369,7 +369,7 @@ impl Worker {
 
     /// The step that the policy would take now.
     pub(super) fn first_step(&self, world: &World) -> Option<Step> {
-        self.pass(world, &self.look(world)).next_step()
+        self.pass(world, &self.check(world)).next_step()
     }
 
     fn pass(&self, world: &World, seen: &Seen) -> Pass {
@@ -407,7 +407,7 @@ impl Worker {
         }
     }
 
-    /// As `ComponentLook::lines` probes it: between those that hold data, unless a person chose.
+    /// As `MembershipCheck::lines` probes it: between those that hold data, unless a person chose.
     fn is_connected(&self, world: &World) -> bool {
         let (holders, apart) = (world.plant.holding() & world.reached(), world.plant.apart);
         let is_cut = holders & apart != 0 && holders & !apart != 0;
@@ -419,13 +419,13 @@ impl Worker {
         let reached = world.reached();
         let lines = self.read(&world, reached);
         let table = self.rules.table(&world.plant, reached, world.wanted, lines);
-        let note = table
+        let record = table
             .chosen(&i)
             .ok_or("stuck: the line to type is refused")?;
-        self.write(&mut world, reached, lines.map(|line| line.1), &note);
+        self.write(&mut world, reached, lines.map(|line| line.1), &record);
         let plant = &mut world.plant;
         let data = plant.data(i);
-        if note.begins.is_none() {
+        if record.begins.is_none() {
             plant.history = data.history;
             plant.acked = plant.top(plant.inside(data.history));
         } else if data.history == plant.history {
@@ -433,11 +433,11 @@ impl Worker {
         } else {
             plant.acked = 0;
         }
-        for j in note.given_up.iter().chain([&i]) {
+        for j in record.given_up.iter().chain([&i]) {
             plant.machines[*j].away = None;
         }
         *plant = plant.tidy();
-        (world.calm, world.chosen) = (false, note.begins.map(|first| first as u8));
+        (world.calm, world.chosen) = (false, record.begins.map(|first| first as u8));
         Ok(world)
     }
 }

@@ -10,7 +10,7 @@ use windlass_model::model::{Model, Policy};
 use windlass_model::release::STATE_SECONDS;
 use windlass_render::component::Components;
 
-use crate::members::{AnswerWord, Machines, StoredNote};
+use crate::members::{AnswerWord, Machines, StoredRecord};
 use crate::observed::{NodeObservation, NodeState, Observed, UnusableRelease};
 use crate::plan::context::PlanningContext;
 use crate::plan::guards::is_amid_a_turn;
@@ -133,13 +133,16 @@ impl TurnConditions {
     pub fn can_spare(&self, observed: &Observed, node: &NodeName) -> Result<(), Obstacle> {
         let state = self.state(observed, node)?;
         for name in clustered(state).filter(|name| is_in(state, name)) {
-            let note = state.components.get(name).and_then(|it| it.note.as_deref());
-            let note = note.and_then(|note| StoredNote::read(Some(note)).ok());
+            let record = state
+                .components
+                .get(name)
+                .and_then(|it| it.record.as_deref());
+            let record = record.and_then(|record| StoredRecord::read(Some(record)).ok());
             let is_member = |other: &&NodeName| match observed.state(other) {
                 Some(state) => state.component(name).is_some(),
-                None => note
+                None => record
                     .as_ref()
-                    .is_none_or(|note| note.wanted().contains(other)),
+                    .is_none_or(|record| record.wanted().contains(other)),
             };
             let members = Vec::from_iter(self.nodes.iter().filter(is_member));
             let states = members.iter().filter_map(|member| observed.state(member));

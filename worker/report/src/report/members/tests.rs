@@ -1,4 +1,4 @@
-//! What the look adds to the table: notes on the nodes, and what must not be done here.
+//! What a membership check adds to the table: records on the nodes, and what must not be done here.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 mod forged;
 
-use windlass_engine::members::{Answer, ComponentLook, JobKind, Machines, Wait};
+use windlass_engine::members::{Answer, Machines, MembershipCheck, StepKind, Wait};
 use windlass_engine::observed::{DueMark, NodeObservation, Observed, UnusableRelease};
 use windlass_engine::plan::fixtures::{self, member, node, now, says};
 use windlass_model::gate::Probe;
@@ -23,7 +23,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// Three machines that said this at a first look.
+    /// Three machines that said this at a first check.
     fn new(said: [&str; 3]) -> Self {
         let order = ["a", "b", "c"].map(node).to_vec();
         let seen = order.iter().map(|name| {
@@ -63,28 +63,32 @@ impl Scene {
         }
     }
 
-    /// Looks, and stores the notes.
-    fn with<T>(&mut self, ask: impl FnOnce(&mut ComponentLook<'_>) -> T) -> T {
+    /// Runs a check, and stores the records.
+    fn with<T>(&mut self, ask: impl FnOnce(&mut MembershipCheck<'_>) -> T) -> T {
         let wanted = Some((self.wanted.as_slice(), self.now));
-        let mut look = ComponentLook::new(
+        let mut check = MembershipCheck::new(
             &self.name,
             (&self.machines, &self.observed),
             wanted,
             self.now,
         );
-        let (answer, notes) = (ask(&mut look), look.notes());
-        for (name, _, bytes) in notes {
-            self.own(&name).note = Some(bytes);
+        let (answer, records) = (ask(&mut check), check.records());
+        for (name, _, bytes) in records {
+            self.own(&name).record = Some(bytes);
         }
         answer
     }
 
     fn due(&mut self, settled: bool) -> Vec<String> {
-        self.with(|look| look.standing(settled, &look.due(settled, |_, _| true)).next)
+        self.with(|check| {
+            check
+                .standing(settled, &check.due(settled, |_, _| true))
+                .next
+        })
     }
 
     fn told(&mut self) -> String {
-        let standing = self.with(|look| look.standing(true, &[]));
+        let standing = self.with(|check| check.standing(true, &[]));
         let message = report::members::message(
             &standing,
             &self.now.to_zoned_datetime(jiff::tz::TimeZone::UTC),
@@ -133,10 +137,10 @@ fn a_member_with_a_newer_release_is_not_taken_for_lost() {
         };
         let steps = scene(["in id=x", "out id=x", ""]).due(true);
         assert_eq!(!steps.is_empty(), acts, "{steps:?}");
-        scene(["out id=x position=7", "out id=x position=9", ""]).with(|look| {
-            assert_eq!(look.decide(true).choice.is_some(), acts);
-            assert_eq!(look.choose(&node("b")).is_some(), acts);
-            assert_eq!(!look.notes().is_empty(), acts);
+        scene(["out id=x position=7", "out id=x position=9", ""]).with(|check| {
+            assert_eq!(check.decide(true).choice.is_some(), acts);
+            assert_eq!(check.choose(&node("b")).is_some(), acts);
+            assert_eq!(!check.records().is_empty(), acts);
         });
     }
 }
@@ -179,26 +183,26 @@ fn empty_disks_found_nothing_where_it_was_founded_before() {
 fn a_persons_word_names_who_is_given_up_and_lasts_an_hour() {
     let mut scene = Scene::new(IN);
     scene.say(["out id=x position=7", "out id=x position=9", ""]);
-    assert_eq!(scene.with(|look| look.choose(&node("c"))), None);
+    assert_eq!(scene.with(|check| check.choose(&node("c"))), None);
     scene.own(&node("c")).reply.as_mut().unwrap().busy = true;
-    assert_eq!(scene.with(|look| look.choose(&node("a"))), None);
+    assert_eq!(scene.with(|check| check.choose(&node("a"))), None);
     scene.own(&node("c")).reply.as_mut().unwrap().busy = false;
     assert_eq!(
-        scene.with(|look| look.choose(&node("a"))).unwrap(),
+        scene.with(|check| check.choose(&node("a"))).unwrap(),
         ["b", "c"].map(node)
     );
     assert_eq!(scene.due(false), ["a bootstraps", "b joins"]);
-    let job = scene
-        .with(|look| look.job(&node("a"), JobKind::Bootstrap))
+    let step = scene
+        .with(|check| check.step(&node("a"), StepKind::Bootstrap))
         .unwrap();
     assert!(
-        job.variables
+        step.variables
             .contains(&("WINDLASS_GIVEN_UP", "b c".to_owned()))
     );
     scene.after(61);
     assert_eq!(scene.due(true), [""; 0]);
     scene.say(["out id=x", "in id=x", ""]);
-    assert_eq!(scene.with(|look| look.choose(&node("a"))), None);
+    assert_eq!(scene.with(|check| check.choose(&node("a"))), None);
 }
 
 #[test]
@@ -209,7 +213,7 @@ fn what_a_person_stopped_is_not_started_and_what_runs_gets_time() {
     scene.own(&node("c")).reply.as_mut().unwrap().runs = true;
     assert_eq!(scene.due(false), [""; 0]);
     assert_eq!(scene.due(true), ["c starts"]);
-    let wait = scene.with(|look| look.decide(true).wait);
+    let wait = scene.with(|check| check.decide(true).wait);
     assert_eq!(wait, Some(Wait::ByHand(vec![node("b")])));
     scene.say(["out"; 3]);
     scene.own(&node("c")).reply.as_mut().unwrap().runs = true;
@@ -242,22 +246,22 @@ fn deferred_actions_wait_for_a_rolling_task_but_members_start() {
 }
 
 #[test]
-fn a_machines_own_line_outlives_an_older_copy_and_a_broken_note_stays() {
+fn a_machines_own_line_outlives_an_older_copy_and_a_broken_record_stays() {
     let mut scene = Scene::new(["in id=x", "none", "none"]);
-    scene.with(|look| look.prepare(&node("b"), &JobKind::Join));
-    let job = scene
-        .with(|look| look.job(&node("b"), JobKind::Join))
+    scene.with(|check| check.prepare(&node("b"), &StepKind::Join));
+    let step = scene
+        .with(|check| check.step(&node("b"), StepKind::Join))
         .unwrap();
-    scene.own(&node("b")).note = job.after;
+    scene.own(&node("b")).record = step.after;
     scene.say(["out id=x position=1", "out id=x position=2", "none"]);
     assert_eq!(scene.due(true)[0], "b bootstraps");
-    scene.own(&node("b")).note = Some(b"{".to_vec());
+    scene.own(&node("b")).record = Some(b"{".to_vec());
     assert!(
         scene
             .told()
             .contains("b: not responding: its membership record cannot be read")
     );
-    assert_eq!(scene.own(&node("b")).note.as_deref(), Some(&b"{"[..]));
+    assert_eq!(scene.own(&node("b")).record.as_deref(), Some(&b"{"[..]));
 }
 
 #[test]
@@ -276,8 +280,8 @@ fn one_that_is_forgotten_and_still_says_in_is_stopped_only_if_it_is_to_leave() {
 fn postponing_a_step_leaves_the_others_due() {
     let mut scene = Scene::new(IN);
     scene.say(["in id=x", "out id=x position=7", "out id=x position=7"]);
-    let mut view = scene.with(|look| look.view(&[]));
-    let starts = ["b", "c"].map(|name| (node(name), JobKind::Start));
+    let mut view = scene.with(|check| check.view(&[]));
+    let starts = ["b", "c"].map(|name| (node(name), StepKind::Start));
     assert_eq!(view.early_steps, starts);
     assert_eq!(view.settled_steps, starts);
     view.postpone(&starts[0]);
@@ -310,8 +314,8 @@ fn links_count_only_in_the_members_mesh_and_to_those_that_are_in() {
     state.current.as_mut().unwrap().components = vec![mesh("mesh"), mesh("vpn"), db];
     let mut links = |said: [&str; 3]| {
         scene.say(said);
-        scene.with(|look| {
-            let gates = look.links_to_members(&node("a"));
+        scene.with(|check| {
+            let gates = check.links_to_members(&node("a"));
             Vec::from_iter(gates.iter().map(|gate| gate.label.clone()))
         })
     };

@@ -86,7 +86,7 @@ impl ReleaseReading {
         for node in &self.nodes {
             if node.record.as_ref() != Some(&self.record) {
                 let seen = self.copies.get(&node.name).copied();
-                writes.push(nodes.write_note(&node.name, &name, (seen, &bytes)));
+                writes.push(nodes.write_record(&node.name, &name, (seen, &bytes)));
             }
         }
         for error in join_all(writes).await.into_iter().filter_map(Result::err) {

@@ -13,7 +13,7 @@ use tokio::io::DuplexStream;
 use windlass_adapters::ports::{
     CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter, Prober,
 };
-use windlass_engine::members::Job;
+use windlass_engine::members::MembershipStep;
 use windlass_engine::observed::{
     Attempt, AttemptPhase, ComponentState, Found, HeldAddresses, NodeState, StateReply,
 };
@@ -305,16 +305,16 @@ impl NodeWriter for Memory {
         })
     }
 
-    async fn write_note(
+    async fn write_record(
         &self,
         name: &NodeName,
         of: &ComponentName,
-        (seen, note): (Option<Digest>, &[u8]),
+        (seen, record): (Option<Digest>, &[u8]),
     ) -> Result<(), NodeError> {
         self.on(name, |node| {
-            let stored = &mut node.components.entry(of.clone()).or_default().note;
+            let stored = &mut node.components.entry(of.clone()).or_default().record;
             assert_eq!(stored.as_deref().map(Digest::of), seen);
-            *stored = Some(note.to_vec());
+            *stored = Some(record.to_vec());
         })
     }
 
@@ -458,8 +458,8 @@ impl NodeWriter for Memory {
         Err(no_members(name))
     }
 
-    async fn carry_out(&self, job: &Job, _: &[u8]) -> Result<Vec<u8>, NodeError> {
-        Err(no_members(&job.node))
+    async fn carry_out(&self, step: &MembershipStep, _: &[u8]) -> Result<Vec<u8>, NodeError> {
+        Err(no_members(&step.node))
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::json;
 use windlass_adapters::queue::{Event, EventKind};
-use windlass_engine::members::{ComponentLook, JobKind, Machines};
+use windlass_engine::members::{Machines, MembershipCheck, StepKind};
 use windlass_engine::plan::Plan;
 use windlass_engine::plan::rolling_task::{Obstacle, RollingRequest, TurnConditions};
 use windlass_engine::roll::TurnMessage;
@@ -126,9 +126,13 @@ async fn a_node_with_a_newer_format_gets_no_membership_step() {
     let machines = Machines::from_model(&*roll_and_raise_format(&world).await);
     let observed = observe::glance(&world.fleet, &machines.order).await;
     let app = "app".parse().unwrap();
-    let look = ComponentLook::new(&app, (&machines, &observed), None, Timestamp::now());
-    let has_job = |node: &str| look.job(&node.parse().unwrap(), JobKind::Apply).is_some();
-    assert_eq!(["one", "two"].map(has_job), [true, false]);
+    let check = MembershipCheck::new(&app, (&machines, &observed), None, Timestamp::now());
+    let has_step = |node: &str| {
+        check
+            .step(&node.parse().unwrap(), StepKind::Apply)
+            .is_some()
+    };
+    assert_eq!(["one", "two"].map(has_step), [true, false]);
 }
 
 #[tokio::test]

@@ -12,7 +12,7 @@ use futures_util::future::BoxFuture;
 use tokio::io::DuplexStream;
 use tokio::sync::Notify;
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader};
-use windlass_engine::members::Job;
+use windlass_engine::members::MembershipStep;
 use windlass_engine::observed::{Found, NodeState, StateReply};
 use windlass_engine::plan::Turn;
 use windlass_engine::plan::fixtures::{self, member, node};
@@ -32,9 +32,9 @@ type Member = (NodeName, ComponentName);
 
 #[derive(Default)]
 struct Recorded {
-    notes: BTreeMap<Member, Vec<u8>>,
+    records: BTreeMap<Member, Vec<u8>>,
     inside: BTreeSet<Member>,
-    jobs: Vec<String>,
+    steps: Vec<String>,
     shown: Vec<String>,
     measurements: u64,
     /// The deferred actions that are not done.
@@ -85,8 +85,8 @@ impl World {
         Box::pin(keeper.round_in(host, memory)).await
     }
 
-    fn jobs(&self) -> String {
-        self.recorded.lock().jobs.join(", ")
+    fn steps(&self) -> String {
+        self.recorded.lock().steps.join(", ")
     }
 }
 
@@ -97,7 +97,7 @@ async fn other_services_go_on_beside_a_hung_step_and_progress_names_it() {
         let host = is_worker.then_some::<&dyn StepHost>(&world);
         assert_eq!(world.round(host).await, TIMEOUT_SECONDS);
         assert_eq!(
-            world.jobs(),
+            world.steps(),
             "broker: a bootstraps, cache: a bootstraps, cache: b joins"
         );
         let shown = &world.recorded.lock().shown;
@@ -132,8 +132,8 @@ async fn a_failed_step_is_retried_beside_a_transfer_unless_a_roll_waits() {
             ..World::default()
         };
         world.round(Some(&world)).await;
-        assert_eq!(world.jobs().matches("broker").count(), attempts);
-        assert_eq!(world.jobs().matches("cache: b joins").count(), 1);
+        assert_eq!(world.steps().matches("broker").count(), attempts);
+        assert_eq!(world.steps().matches("cache: b joins").count(), 1);
     }
 }
 
@@ -203,9 +203,13 @@ impl NodeReader for World {
         let release = fixtures::release(name.as_str(), "c", &[], components.into(), Vec::new());
         let mut state = fixtures::state(Some(&release));
         state.clock = Timestamp::now().as_second();
-        for ((node, component), note) in &self.recorded.lock().notes {
+        for ((node, component), record) in &self.recorded.lock().records {
             if node == name {
-                state.components.entry(component.clone()).or_default().note = Some(note.clone());
+                state
+                    .components
+                    .entry(component.clone())
+                    .or_default()
+                    .record = Some(record.clone());
             }
         }
         Ok(state)
@@ -243,38 +247,38 @@ impl NodeWriter for World {
         Ok(fixtures::says(if is_in { "in id=x" } else { "none" }))
     }
 
-    async fn write_note(
+    async fn write_record(
         &self,
         node: &NodeName,
         of: &ComponentName,
-        (_, note): (Option<Digest>, &[u8]),
+        (_, record): (Option<Digest>, &[u8]),
     ) -> Result<(), NodeError> {
-        let notes = &mut self.recorded.lock().notes;
-        notes.insert((node.clone(), of.clone()), note.to_vec());
+        let records = &mut self.recorded.lock().records;
+        records.insert((node.clone(), of.clone()), record.to_vec());
         Ok(())
     }
 
-    async fn carry_out(&self, job: &Job, _: &[u8]) -> Result<Vec<u8>, NodeError> {
+    async fn carry_out(&self, step: &MembershipStep, _: &[u8]) -> Result<Vec<u8>, NodeError> {
         if let Some(behaviour) = &self.deferred {
-            return behaviour.carry_out(job, &mut self.recorded.lock());
+            return behaviour.carry_out(step, &mut self.recorded.lock());
         }
-        let words = format!("{}: {}", job.component, job.kind.words(&job.node));
-        self.recorded.lock().jobs.push(words);
-        if job.component.as_str() == "broker" {
+        let words = format!("{}: {}", step.component, step.kind.words(&step.node));
+        self.recorded.lock().steps.push(words);
+        if step.component.as_str() == "broker" {
             let limit = Duration::from_secs(TIMEOUT_SECONDS);
             _ = tokio::time::timeout(limit, self.interrupted.notified()).await;
             return Err(NodeError::Unreachable {
-                node: job.node.clone(),
+                node: step.node.clone(),
                 why: "it hung".to_owned(),
             });
         }
-        let is_join = job.kind == JobKind::Join;
+        let is_join = step.kind == StepKind::Join;
         let seconds = if is_join { self.join_seconds } else { 0 };
         tokio::time::sleep(Duration::from_secs(seconds)).await;
-        let member = (job.node.clone(), job.component.clone());
+        let member = (step.node.clone(), step.component.clone());
         let mut recorded = self.recorded.lock();
         recorded.inside.insert(member.clone());
-        recorded.notes.insert(member, job.after.clone().unwrap());
+        recorded.records.insert(member, step.after.clone().unwrap());
         Ok(Vec::new())
     }
 

@@ -12,7 +12,7 @@ use tokio::io::DuplexStream;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter};
-use windlass_engine::members::Job;
+use windlass_engine::members::MembershipStep;
 use windlass_engine::observed::{Attempt, AttemptPhase, DueMark, Found, NodeState, StateReply};
 use windlass_engine::plan::Turn;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
@@ -462,7 +462,7 @@ impl NodeWriter for Fleet {
         Err(unreachable(name))
     }
 
-    async fn write_note(
+    async fn write_record(
         &self,
         name: &NodeName,
         _: &ComponentName,
@@ -471,7 +471,7 @@ impl NodeWriter for Fleet {
         Err(unreachable(name))
     }
 
-    async fn carry_out(&self, job: &Job, _: &[u8]) -> Result<Vec<u8>, NodeError> {
-        Err(unreachable(&job.node))
+    async fn carry_out(&self, step: &MembershipStep, _: &[u8]) -> Result<Vec<u8>, NodeError> {
+        Err(unreachable(&step.node))
     }
 }

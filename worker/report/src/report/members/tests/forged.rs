@@ -1,8 +1,8 @@
-//! Notes and releases that root on one node has changed, or that a wrong clock has dated. `d` is a node
+//! Records and releases that root on one node has changed, or that a wrong clock has dated. `d` is a node
 //! without the component.
 
 use serde_json::{Value, json};
-use windlass_engine::members::StoredNote;
+use windlass_engine::members::StoredRecord;
 use windlass_engine::observed::NodeState;
 use windlass_model::release::{Members, ReleaseComponent};
 
@@ -20,7 +20,7 @@ const SOON: i64 = 1;
 const FAR: i64 = 1_000_000;
 
 impl Scene {
-    /// Founded an hour ago. Each machine has the address 10.0.0.N, and `d` has a copy of the note.
+    /// Founded an hour ago. Each machine has the address 10.0.0.N, and `d` has a copy of the record.
     fn founded() -> Self {
         let mut scene = Self::beside_d(IN);
         scene.after(60);
@@ -71,17 +71,17 @@ impl Scene {
         self.own(&node(name)).reply = Some(says(said));
     }
 
-    /// Replaces a line of this node's note.
+    /// Replaces a line of this node's record.
     fn forge(&mut self, name: &str, path: &[&str], minutes: i64, value: Value) {
         let at = self.now + SignedDuration::from_mins(minutes);
         let bytes = self
             .own(&node(name))
-            .note
+            .record
             .get_or_insert_with(|| b"{}".to_vec());
-        let mut note: Value = serde_json::from_slice(bytes).unwrap();
-        let line = path.iter().fold(&mut note, |own, key| &mut own[*key]);
+        let mut record: Value = serde_json::from_slice(bytes).unwrap();
+        let line = path.iter().fold(&mut record, |own, key| &mut own[*key]);
         *line = json!({ "at": at, "value": value });
-        *bytes = note.to_string().into_bytes();
+        *bytes = record.to_string().into_bytes();
     }
 
     fn forge_part(&mut self, (name, about): (&str, &str), minutes: i64, part: (bool, bool)) {
@@ -89,7 +89,7 @@ impl Scene {
         self.forge(name, &["machines", about], minutes, value);
     }
 
-    /// What is due at the third look, so that a line that looks have copied would count.
+    /// What is due at the third check, so that a line that checks have copied would count.
     fn in_the_end(&mut self) -> Vec<String> {
         self.due(true);
         self.due(true);
@@ -112,18 +112,18 @@ impl Scene {
     /// A person chooses `a`, which begins a cluster with the id y.
     fn begun_again_on_a(&mut self) {
         self.claims("a", OUT[0]);
-        self.with(|look| look.choose(&node("a"))).unwrap();
+        self.with(|check| check.choose(&node("a"))).unwrap();
         assert_eq!(self.due(false), ["a bootstraps"]);
         self.after(1);
-        let job = self.with(|look| look.job(&node("a"), JobKind::Bootstrap));
-        self.own(&node("a")).note = job.unwrap().after;
+        let step = self.with(|check| check.step(&node("a"), StepKind::Bootstrap));
+        self.own(&node("a")).record = step.unwrap().after;
         self.claims("a", "in id=y");
         assert_eq!(self.due(true), NOTHING);
     }
 
-    fn address_in(&mut self, kind: JobKind) -> String {
-        let job = self.with(|look| look.job(&node("a"), kind)).unwrap();
-        let mut variables = job.variables.into_iter();
+    fn address_in(&mut self, kind: StepKind) -> String {
+        let step = self.with(|check| check.step(&node("a"), kind)).unwrap();
+        let mut variables = step.variables.into_iter();
         variables.find(|own| own.0 == "WINDLASS_ADDRESS").unwrap().1
     }
 }
@@ -209,8 +209,8 @@ fn nodes_that_are_no_members_are_not_enough_together() {
 fn forged_took_part_founds_no_second_cluster() {
     each_forger(|mut scene, forger, minutes| {
         for name in ["a", "b", "c"] {
-            let bytes = scene.own(&node(name)).note.as_mut().unwrap();
-            *bytes = StoredNote::read(Some(bytes)).unwrap().bytes(false);
+            let bytes = scene.own(&node(name)).record.as_mut().unwrap();
+            *bytes = StoredRecord::read(Some(bytes)).unwrap().bytes(false);
             scene.forge_part((forger, name), minutes, (false, false));
         }
         scene.say(["none"; 3]);
@@ -262,7 +262,7 @@ fn a_persons_word_without_a_witness_is_asked_for_again_on_its_side() {
     scene.claims("a", "out id=y position=1");
     assert!(!scene.told().contains("windlass bootstrap"));
     scene.claims("a", "in id=y");
-    scene.with(|look| look.choose(&node("a"))).unwrap();
+    scene.with(|check| check.choose(&node("a"))).unwrap();
     assert_eq!(scene.due(true)[..2], ["b leaves", "c leaves"]);
 }
 
@@ -282,7 +282,7 @@ fn those_given_up_do_not_count_again_while_the_chosen_one_is_out() {
     scene.say(["out id=y position=1", "in id=x", "in id=x"]);
     assert_eq!(scene.in_the_end()[0], "a bootstraps");
     // A person may still prefer them.
-    scene.with(|look| look.choose(&node("b"))).unwrap();
+    scene.with(|check| check.choose(&node("b"))).unwrap();
     assert_eq!(scene.due(true), ["a joins"]);
 }
 
@@ -295,9 +295,9 @@ fn a_node_that_only_claims_to_be_in_is_no_member() {
     assert_eq!(scene.in_the_end(), ["d leaves"]);
     scene.say(OUT);
     assert_eq!(scene.in_the_end(), NOTHING);
-    scene.with(|look| look.choose(&node("b"))).unwrap();
+    scene.with(|check| check.choose(&node("b"))).unwrap();
     assert_eq!(scene.due(true), ["b bootstraps", "a joins", "c joins"]);
-    let settle = scene.with(|look| look.settle());
+    let settle = scene.with(|check| check.settle());
     assert_eq!(settle, Some(SignedDuration::from_mins(1)));
 
     // Nobody joins it, and nothing is founded beside it unasked.
@@ -305,15 +305,15 @@ fn a_node_that_only_claims_to_be_in_is_no_member() {
     scene.claims("d", "in id=x");
     scene.forge_part(("d", "d"), SOON, (true, false));
     assert_eq!(scene.in_the_end(), NOTHING);
-    scene.with(|look| look.choose(&node("a"))).unwrap();
+    scene.with(|check| check.choose(&node("a"))).unwrap();
     assert_eq!(scene.due(true)[0], "a bootstraps");
 }
 
 #[test]
-fn the_note_of_another_node_keeps_new_machines_from_founding() {
+fn the_record_of_another_node_keeps_new_machines_from_founding() {
     let mut scene = Scene::founded();
     for name in ["a", "b", "c"] {
-        scene.own(&node(name)).note = None;
+        scene.own(&node(name)).record = None;
     }
     scene.say(["none"; 3]);
     scene.without(&["d"], |scene| assert_eq!(scene.in_the_end(), NOTHING));
@@ -327,8 +327,8 @@ fn forged_addresses_reach_no_step() {
         scene.forge(forger, &["addresses", "c"], minutes, json!("10.0.0.2"));
         scene.forge(forger, &["addresses", "b"], minutes, json!("192.0.2.1"));
         scene.say(["in id=x", "", ""]);
-        assert_eq!(scene.address_in(JobKind::Forget(node("c"))), "10.0.0.3");
-        assert_eq!(scene.address_in(JobKind::Forget(node("b"))), "10.0.0.2");
+        assert_eq!(scene.address_in(StepKind::Forget(node("c"))), "10.0.0.3");
+        assert_eq!(scene.address_in(StepKind::Forget(node("b"))), "10.0.0.2");
     });
 }
 
@@ -341,9 +341,9 @@ fn a_release_that_names_another_members_address_has_nobody_forgotten() {
         scene.claims(forger, "none");
         scene.say(["in id=x members=10.0.0.1,10.0.0.2,10.0.0.3"; 3]);
         assert_eq!(scene.in_the_end(), NOTHING);
-        assert!(scene.with(|look| look.decide(true).wait).is_none());
-        assert_ne!(scene.address_in(JobKind::Forget(node(forger))), "10.0.0.2");
-        assert_eq!(scene.address_in(JobKind::Invite(node(forger))), "");
+        assert!(scene.with(|check| check.decide(true).wait).is_none());
+        assert_ne!(scene.address_in(StepKind::Forget(node(forger))), "10.0.0.2");
+        assert_eq!(scene.address_in(StepKind::Invite(node(forger))), "");
     }
 }
 
@@ -357,7 +357,7 @@ fn only_a_nodes_own_addresses_are_probed() {
         gate
     });
     scene.held("a").watch = gates.to_vec();
-    let asked = scene.with(|look| Vec::from_iter(look.watch().iter().map(|it| it.1.clone())));
+    let asked = scene.with(|check| Vec::from_iter(check.watch().iter().map(|it| it.1.clone())));
     assert_eq!(asked, gates[..1]);
     assert!(
         scene
@@ -368,16 +368,16 @@ fn only_a_nodes_own_addresses_are_probed() {
     scene.members("a").after = vec!["mesh".parse().unwrap()];
     scene.state("a").current.as_mut().unwrap().gates = gates.to_vec();
     scene.say(OUT);
-    let asked = scene.with(|look| Vec::from_iter(look.lines().iter().map(|it| it.1.clone())));
+    let asked = scene.with(|check| Vec::from_iter(check.lines().iter().map(|it| it.1.clone())));
     assert_eq!(asked, gates[..1]);
 }
 
 #[test]
-fn a_keeper_that_does_not_know_the_component_only_looks() {
+fn a_keeper_that_does_not_know_the_component_only_checks() {
     let mut scene = Scene::founded();
     scene.forge_part(("a", "b"), SOON, (false, true));
     scene.say(OUT);
     let seen = (&scene.machines, &scene.observed);
-    let look = ComponentLook::new(&scene.name, seen, None, scene.now);
-    assert!(look.notes().is_empty() && look.decide(true).steps.is_empty());
+    let check = MembershipCheck::new(&scene.name, seen, None, scene.now);
+    assert!(check.records().is_empty() && check.decide(true).steps.is_empty());
 }

@@ -42,23 +42,27 @@ pub(super) fn status(node: &NodeName, recorded: &Recorded) -> NodeState {
 impl Behaviour {
     pub(super) fn carry_out(
         &self,
-        job: &Job,
+        step: &MembershipStep,
         recorded: &mut Recorded,
     ) -> Result<Vec<u8>, NodeError> {
-        let name = job.component.as_str();
-        if job.commands.iter().any(|it| it.label.starts_with("reload")) {
-            recorded.jobs.push(name.to_owned());
+        let name = step.component.as_str();
+        if step
+            .commands
+            .iter()
+            .any(|it| it.label.starts_with("reload"))
+        {
+            recorded.steps.push(name.to_owned());
             if self.waits_for_others && name == "w" && recorded.due.len() > 1 {
                 return Err(NodeError::Failed {
-                    node: job.node.clone(),
+                    node: step.node.clone(),
                     step: NotYet::STEP.to_owned(),
                     why: "not yet".to_owned(),
                     log: Vec::new(),
                 });
             }
         }
-        if !job.clears.is_empty() {
-            let member = (job.node.clone(), job.component.clone());
+        if !step.clears.is_empty() {
+            let member = (step.node.clone(), step.component.clone());
             recorded.due.remove(&member);
         }
         Ok(Vec::new())
@@ -90,7 +94,7 @@ async fn settle(behaviour: Behaviour, due: &[(&str, &str)]) -> (World, u64) {
 #[tokio::test(start_paused = true)]
 async fn four_actions_wait_only_for_the_last_ones_second_probe() {
     let (world, seconds) = settle(Behaviour::default(), &ALL_ON_A).await;
-    assert_eq!((world.jobs().as_str(), seconds), ("w, x, y, z", 2));
+    assert_eq!((world.steps().as_str(), seconds), ("w, x, y, z", 2));
     let recorded = world.recorded.lock();
     assert!(recorded.due.is_empty());
     assert_eq!(
@@ -106,7 +110,7 @@ async fn a_service_that_crashes_after_its_first_probe_fails_the_next_action() {
         ..Behaviour::default()
     };
     let (world, _) = settle(behaviour, &ALL_ON_A).await;
-    assert_eq!(world.jobs(), "w, x, y");
+    assert_eq!(world.steps(), "w, x, y");
     let recorded = world.recorded.lock();
     let failure = recorded.shown.last().unwrap();
     assert!(failure.starts_with("y has failed"), "{failure}");
@@ -121,6 +125,6 @@ async fn not_yet_is_retried_once_after_each_success() {
         ..Behaviour::default()
     };
     let (world, _) = settle(behaviour, &[("a", "w"), ("b", "x"), ("b", "y")]).await;
-    assert_eq!(world.jobs(), "w, x, w, y, w");
+    assert_eq!(world.steps(), "w, x, w, y, w");
     assert!(world.recorded.lock().due.is_empty());
 }

@@ -7,7 +7,7 @@ use super::table::Verb;
 use crate::observed::DueMark;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum JobKind {
+pub enum StepKind {
     Bootstrap,
     Join,
     Start,
@@ -21,7 +21,7 @@ pub enum JobKind {
     Once,
 }
 
-impl From<Verb<NodeName>> for JobKind {
+impl From<Verb<NodeName>> for StepKind {
     fn from(verb: Verb<NodeName>) -> Self {
         match verb {
             Verb::Bootstrap => Self::Bootstrap,
@@ -33,7 +33,7 @@ impl From<Verb<NodeName>> for JobKind {
     }
 }
 
-impl JobKind {
+impl StepKind {
     /// As `$WINDLASS_STEP` has it.
     pub fn word(&self) -> &'static str {
         match self {
@@ -64,13 +64,13 @@ impl JobKind {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Job {
+pub struct MembershipStep {
     pub node: NodeName,
     pub component: ComponentName,
-    pub kind: JobKind,
-    /// The release and the note that the worker saw. With others nothing is done.
+    pub kind: StepKind,
+    /// The release and the record that the worker saw. With others nothing is done.
     pub release: Digest,
-    pub note: Option<Digest>,
+    pub record: Option<Digest>,
     /// `members.state` and what it said; nothing is done if it says something else now.
     pub expects: Option<(String, String)>,
     pub variables: Vec<(&'static str, String)>,
@@ -79,13 +79,13 @@ pub struct Job {
     pub units: Vec<String>,
     /// A failure that leaves it out ends by stopping the units: what hangs half way would be silent for ever.
     pub stops: bool,
-    /// The note that the machine stores when it has ended well, so that no report can be lost.
+    /// The record that the machine stores when it has ended well, so that no report can be lost.
     pub after: Option<Vec<u8>>,
     /// The marks that go then.
     pub clears: Vec<DueMark>,
 }
 
-impl Job {
+impl MembershipStep {
     /// One that does nothing but end as a failure does.
     #[must_use]
     pub fn abandoned(mut self) -> Self {

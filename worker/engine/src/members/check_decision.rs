@@ -1,4 +1,4 @@
-//! What a look lets happen: the table's steps that can be done here, and what turns have left.
+//! What a membership check lets happen: the table's steps that can be done here, and what turns have left.
 
 use jiff::SignedDuration;
 use windlass_model::gate::Gate;
@@ -6,17 +6,17 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::{Apply, ReleaseComponent};
 
 use super::answer::AnswerWord;
-use super::job::JobKind;
-use super::look::{ComponentLook, Heard};
-use super::table::{Decision, MemberStep, Table, Verb, Wait};
+use super::check::{Heard, MembershipCheck};
+use super::step::StepKind;
+use super::table::{Decision, Table, TableStep, Verb, Wait};
 use crate::observed::{DueMark, NodeState, StateReply};
 
-/// An old copy of the note must not have a person's word carried out a second time.
+/// An old copy of the record must not have a person's word carried out a second time.
 const WORD_LASTS: SignedDuration = SignedDuration::from_hours(1);
 
-impl<'a> ComponentLook<'a> {
+impl<'a> MembershipCheck<'a> {
     /// The table's decision with only those steps that also follow from who is wanted in the keeper's own
-    /// commit. That may be behind the note, and the note may be forged.
+    /// commit. That may be behind the record, and the record may be forged.
     fn agreed(&self, settled: bool) -> Decision<NodeName> {
         let mut decision = self.table.decide(settled);
         if self.table.wanted.is_empty() {
@@ -25,14 +25,14 @@ impl<'a> ComponentLook<'a> {
         } else if self.defined.is_empty() {
             decision.steps.clear();
         } else if self.defined != self.table.wanted {
-            let job =
-                |step: &MemberStep<NodeName>| (step.node.clone(), JobKind::from(step.verb.clone()));
+            let as_due =
+                |step: &TableStep<NodeName>| (step.node.clone(), StepKind::from(step.verb.clone()));
             let own = self.with_wanted(self.defined.clone()).decide(settled);
-            let own: Vec<(NodeName, JobKind)> = own.steps.iter().map(job).collect();
-            let mut all = decision.steps.iter().map(job);
-            let is_begun = all.all(|it| it.1 != JobKind::Bootstrap || own.contains(&it));
+            let own: Vec<(NodeName, StepKind)> = own.steps.iter().map(as_due).collect();
+            let mut all = decision.steps.iter().map(as_due);
+            let is_begun = all.all(|it| it.1 != StepKind::Bootstrap || own.contains(&it));
             let steps = &mut decision.steps;
-            steps.retain(|step| is_begun && own.contains(&job(step)));
+            steps.retain(|step| is_begun && own.contains(&as_due(step)));
         }
         self.spare_the_chosen(&mut decision, settled);
         decision
@@ -46,7 +46,7 @@ impl<'a> ComponentLook<'a> {
     }
 
     /// A person's word without a witness is not carried out. But it may be true, so the line to type
-    /// must not give up the machine that has noted it.
+    /// must not give up the machine that has recorded it.
     fn spare_the_chosen(&self, decision: &mut Decision<NodeName>, settled: bool) {
         let mut all = self.heard.keys().copied();
         let chosen = all.find(|node| !self.witnesses.given_up_by(node, &self.stored).is_empty());
@@ -71,7 +71,7 @@ impl<'a> ComponentLook<'a> {
             decision.choice = None;
             return decision;
         }
-        let begins = |step: &MemberStep<NodeName>| step.verb == Verb::Bootstrap;
+        let begins = |step: &TableStep<NodeName>| step.verb == Verb::Bootstrap;
         let first = decision.steps.iter().find(|step| begins(step));
         let first = first.map(|step| step.node.clone());
         let chosen = self.stored.chosen_at();
@@ -83,7 +83,7 @@ impl<'a> ComponentLook<'a> {
             }
             return decision;
         }
-        let is_held = |step: &&MemberStep<NodeName>| {
+        let is_held = |step: &&TableStep<NodeName>| {
             let starts = !matches!(step.verb, Verb::Forget(_) | Verb::Remove);
             starts && self.reply(&step.node).is_some_and(|own| own.by_hand)
         };
@@ -103,7 +103,7 @@ impl<'a> ComponentLook<'a> {
         self.heard.get(node)?.reply()
     }
 
-    fn is_of_use(&self, step: &MemberStep<NodeName>, settled: bool) -> bool {
+    fn is_of_use(&self, step: &TableStep<NodeName>, settled: bool) -> bool {
         let Some(members) = self.heard.get(&step.node).and_then(Heard::members) else {
             return false;
         };
@@ -126,15 +126,15 @@ impl<'a> ComponentLook<'a> {
         &self,
         settled: bool,
         is_in: impl Fn(&ComponentName, &NodeName) -> bool,
-    ) -> Vec<(NodeName, JobKind)> {
+    ) -> Vec<(NodeName, StepKind)> {
         if self.is_read_only {
             return Vec::new();
         }
         let decision = self.decide(settled);
         let steps = decision.steps.into_iter().map(|step| {
             let kind = match step.verb {
-                Verb::Start if self.elects() => JobKind::Wake,
-                verb => JobKind::from(verb),
+                Verb::Start if self.elects() => StepKind::Wake,
+                verb => StepKind::from(verb),
             };
             (step.node, kind)
         });
@@ -154,7 +154,7 @@ impl<'a> ComponentLook<'a> {
                 && heard.state.rolling_task.is_none()
                 && !waits_for_earlier(heard.state, held, |other| is_in(other, node));
             if is_ready && heard.is_due(DueMark::Apply) {
-                let step = is_whole.then(|| (node.clone(), JobKind::Apply));
+                let step = is_whole.then(|| (node.clone(), StepKind::Apply));
                 if held.apply.iter().any(Apply::is_first) && self.skips_first(node, heard.state) {
                     behind.extend(step);
                 } else {
@@ -163,7 +163,7 @@ impl<'a> ComponentLook<'a> {
                 }
             } else if is_ready && heard.is_due(DueMark::Once) && !self.is_behind(node, heard.state)
             {
-                once.push((node.clone(), JobKind::Once));
+                once.push((node.clone(), StepKind::Once));
             }
         }
         all.extend(behind.into_iter().filter(|_| !first_is_due));
@@ -244,7 +244,7 @@ fn waits_for_earlier(
         && earlier.any(|other| {
             let marks = state.components.get(&other.name);
             other.members.is_none()
-                && other.needs_looks()
+                && other.needs_membership_checks()
                 && other.needs.iter().all(&is_in)
                 && marks.is_some_and(|marks| marks.due.contains(&DueMark::Apply))
         })

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct MembersNote<N> {
+pub struct MembershipRecord<N> {
     /// Asked to begin or to join, and not left since: they are waited for.
     pub took_part: BTreeSet<N>,
     /// Their data does not count until they are in: a person gave them up, or their join did not end.
@@ -13,7 +13,7 @@ pub struct MembersNote<N> {
     pub begins: Option<N>,
 }
 
-impl<N> Default for MembersNote<N> {
+impl<N> Default for MembershipRecord<N> {
     fn default() -> Self {
         Self {
             took_part: BTreeSet::new(),
@@ -23,7 +23,7 @@ impl<N> Default for MembersNote<N> {
     }
 }
 
-impl<N: Ord + Clone> MembersNote<N> {
+impl<N: Ord + Clone> MembershipRecord<N> {
     /// Those whose data counts.
     pub fn members(&self) -> impl Iterator<Item = &N> {
         self.took_part.difference(&self.given_up)

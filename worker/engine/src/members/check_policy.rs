@@ -1,17 +1,17 @@
-//! Connects a look to the policy.
+//! Connects a membership check to the policy.
 
 use std::collections::BTreeMap;
 
 use windlass_model::ids::NodeName;
 
 use super::answer::Answer;
-use super::job::JobKind;
-use super::look::ComponentLook;
+use super::check::MembershipCheck;
 use super::policy::{MembershipMemory, MembershipView, PolicyStep};
 use super::standing::FailedStep;
+use super::step::StepKind;
 use super::table::Wait;
 
-pub type DueStep = (NodeName, JobKind);
+pub type DueStep = (NodeName, StepKind);
 type Answers = BTreeMap<NodeName, Option<Answer<NodeName>>>;
 pub type ComponentView = MembershipView<Answers, DueStep>;
 pub type ComponentMemory = MembershipMemory<Answers, DueStep>;
@@ -21,35 +21,35 @@ impl PolicyStep for DueStep {
 
     fn subject(&self) -> &NodeName {
         match self {
-            (_, JobKind::Forget(other)) => other,
+            (_, StepKind::Forget(other)) => other,
             (node, _) => node,
         }
     }
 
     fn is_bootstrap(&self) -> bool {
-        self.1 == JobKind::Bootstrap
+        self.1 == StepKind::Bootstrap
     }
 
     fn is_polled(&self) -> bool {
-        self.1 == JobKind::Once
+        self.1 == StepKind::Once
     }
 }
 
-impl ComponentLook<'_> {
-    /// `looks`: those of all components, since one may wait for another.
-    pub fn view(&self, looks: &[ComponentLook<'_>]) -> ComponentView {
+impl MembershipCheck<'_> {
+    /// `checks`: those of all components, since one may wait for another.
+    pub fn view(&self, checks: &[MembershipCheck<'_>]) -> ComponentView {
         // Another worker's step. The node's lock does not keep those apart that may overlap.
-        let waits = looks
+        let waits = checks
             .iter()
-            .any(|look| look.is_busy() && self.comes_after(look.component));
+            .any(|check| check.is_busy() && self.comes_after(check.component));
         let due = |settled| {
             let mut steps = self.due(settled, |name, node| {
-                let mut looks = looks.iter();
-                looks.any(|look| look.component == name && look.is_in(node))
+                let mut checks = checks.iter();
+                checks.any(|check| check.component == name && check.is_in(node))
             });
             steps.retain(|(_, kind)| match kind {
-                JobKind::Join => !waits,
-                JobKind::Bootstrap => !(waits && self.may_overlap(kind)),
+                StepKind::Join => !waits,
+                StepKind::Bootstrap => !(waits && self.may_overlap(kind)),
                 _ => true,
             });
             steps

@@ -1,6 +1,7 @@
-//! One look at one component: from what the nodes told to the table, and back to their notes. It
-//! needs a commit's definitions and the nodes, which have the texts of their confirmed releases and the note. So it works
-//! while the Git server is down, and never runs a text of a request.
+//! A membership check of one component: from what the nodes told to the table, and back to their
+//! records. It needs only a commit's definitions and the nodes, which have the record and the texts
+//! of their confirmed releases. So it works while the Git server is down, and never runs a text of a
+//! pull request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,31 +12,31 @@ use windlass_model::release::{Members, ReleaseComponent};
 
 use super::answer::{Answer, AnswerWord};
 use super::machines::Machines;
-use super::stored_note::{NoteLine, StoredNote};
+use super::stored_record::{RecordLine, StoredRecord};
 use super::table::Table;
 use super::witnesses::{Copies, SKEW, Witnesses, second_latest};
 use crate::observed::{
     ComponentState, DueMark, NodeObservation, NodeState, Observed, StateReply, UnusableRelease,
 };
 
-/// A machine that answered, and whose note can be read.
+/// A machine that answered, and whose record can be read.
 pub(super) struct Heard<'a> {
     pub(super) state: &'a NodeState,
     /// Of its confirmed release.
     pub(super) held: Option<&'a ReleaseComponent>,
     own: Option<&'a ComponentState>,
-    /// The note on its disk.
+    /// The record on its disk.
     pub(super) stored: Option<Vec<u8>>,
     pub(super) holds_data: bool,
 }
 
 impl<'a> Heard<'a> {
-    /// With its note; or why it counts as silent.
+    /// With its record; or why it counts as silent.
     fn new(
         component: &ComponentName,
         machines: &Machines,
         seen: &'a NodeObservation,
-    ) -> Result<(Self, StoredNote), String> {
+    ) -> Result<(Self, StoredRecord), String> {
         let state = match seen {
             NodeObservation::State(state) => state,
             NodeObservation::Unreachable(why) | NodeObservation::Refused(why) => {
@@ -47,17 +48,17 @@ impl<'a> Heard<'a> {
             return Err(format!("it belongs to the cluster {other}"));
         }
         let own = state.components.get(component);
-        let stored = own.and_then(|own| own.note.clone());
-        let note = StoredNote::read(stored.as_deref())
+        let stored = own.and_then(|own| own.record.clone());
+        let record = StoredRecord::read(stored.as_deref())
             .map_err(|error| format!("its membership record cannot be read: {error}"))?;
         let heard = Self {
             state,
             held: state.component(component),
             own,
             stored,
-            holds_data: note.holds_data,
+            holds_data: record.holds_data,
         };
-        Ok((heard, note))
+        Ok((heard, record))
     }
 
     pub(super) fn members(&self) -> Option<&'a Members> {
@@ -73,7 +74,7 @@ impl<'a> Heard<'a> {
     }
 }
 
-pub struct ComponentLook<'a> {
+pub struct MembershipCheck<'a> {
     pub component: &'a ComponentName,
     pub(super) machines: &'a Machines,
     pub(super) heard: BTreeMap<&'a NodeName, Heard<'a>>,
@@ -82,8 +83,8 @@ pub struct ComponentLook<'a> {
     /// Who is wanted in the keeper's commit. The table has who was when a roll ended last.
     pub(super) defined: Vec<NodeName>,
     pub(super) witnesses: Witnesses<'a>,
-    /// What is believed of the notes, and what this look adds.
-    pub(super) stored: StoredNote,
+    /// What is believed of the records, and what this check adds.
+    pub(super) stored: StoredRecord,
     pub(super) table: Table<NodeName>,
     pub(super) now: Timestamp,
     /// The fence of the roll that brought each node its release, where that was asked.
@@ -93,18 +94,21 @@ pub struct ComponentLook<'a> {
     pub(super) is_read_only: bool,
 }
 
-impl<'a> ComponentLook<'a> {
-    /// The components that some node holds and that need looks, in the order in which they are applied.
+impl<'a> MembershipCheck<'a> {
+    /// The components that some node holds and that need membership checks, in the order in which
+    /// they are applied.
     pub fn components(observed: &Observed) -> Vec<&ComponentName> {
         let held = observed.states().filter_map(|state| state.current.as_ref());
         let all = held.flat_map(|release| &release.components);
-        let names = all.filter(|own| own.needs_looks()).map(|own| &own.name);
+        let names = all
+            .filter(|own| own.needs_membership_checks())
+            .map(|own| &own.name);
         let mut seen = BTreeSet::new();
         names.filter(|name| seen.insert(*name)).collect()
     }
 
     /// `wanted`: who has the component in the keeper's commit, and when that was seen rolled out; the
-    /// epoch if it was not. If that is nobody, all who hold it are believed, and so no note is written
+    /// epoch if it was not. If that is nobody, all who hold it are believed, and so no record is written
     /// and no member gets a step.
     pub fn new(
         component: &'a ComponentName,
@@ -116,8 +120,8 @@ impl<'a> ComponentLook<'a> {
             (BTreeMap::new(), BTreeMap::new(), Copies::new());
         for (node, seen) in &observed.nodes {
             match Heard::new(component, machines, seen) {
-                Ok((own, note)) => {
-                    copies.extend(own.stored.is_some().then_some((node, note)));
+                Ok((own, record)) => {
+                    copies.extend(own.stored.is_some().then_some((node, record)));
                     heard.insert(node, own);
                 }
                 Err(why) => drop(unheard.insert(node, why)),
@@ -138,10 +142,10 @@ impl<'a> ComponentLook<'a> {
         let (witnesses, mut stored) = Witnesses::hear(copies, (&members, all_answer), latest);
         // What a wrong clock has dated yields to a roll that has just ended.
         if witnesses.is_future(stored.wanted.at) && now.duration_since(rolled_out) < SKEW {
-            stored.wanted = NoteLine::default();
+            stored.wanted = RecordLine::default();
         }
         stored.want(defined, rolled_out);
-        let mut look = Self {
+        let mut check = Self {
             component,
             machines,
             heard,
@@ -151,7 +155,7 @@ impl<'a> ComponentLook<'a> {
             table: Table {
                 wanted: stored.wanted().to_vec(),
                 answers: BTreeMap::new(),
-                note: stored.note(),
+                record: stored.record(),
             },
             stored,
             now,
@@ -159,9 +163,9 @@ impl<'a> ComponentLook<'a> {
             is_read_only: UnusableRelease::among(observed).is_some(),
         };
         let answers = observed.nodes.keys();
-        look.table.answers = answers.map(|n| (n.clone(), look.answer(n))).collect_map();
-        look.learn();
-        look
+        check.table.answers = answers.map(|n| (n.clone(), check.answer(n))).collect_map();
+        check.learn();
+        check
     }
 
     fn answer(&self, node: &NodeName) -> Option<Answer<NodeName>> {
@@ -179,8 +183,8 @@ impl<'a> ComponentLook<'a> {
     }
 
     fn learn(&mut self) {
-        self.table.note = self.table.learned();
-        self.stored.update(&self.table.note, self.now);
+        self.table.record = self.table.learned();
+        self.stored.update(&self.table.record, self.now);
         for node in self.table.inside() {
             let address = self.held_address(node);
             self.stored.seen_in(node, address, self.now);
@@ -221,51 +225,54 @@ impl<'a> ComponentLook<'a> {
         asked.any(|(node, _)| matches!(self.table.answers.get(*node), Some(None)))
     }
 
-    /// Without one nothing is believed, and so nothing can be noted.
+    /// Without one nothing is believed, and so nothing can be recorded.
     fn hears_a_member(&self) -> bool {
         self.defined.iter().any(|own| self.heard.contains_key(own))
     }
 
-    /// Notes a person's word, and returns whose data is given up. `None` if the node does not answer,
+    /// Records a person's word, and returns whose data is given up. `None` if the node does not answer,
     /// others serve without it, or a step is under way.
     pub fn choose(&mut self, node: &NodeName) -> Option<Vec<NodeName>> {
         self.heard
             .get(node)?
             .members()
             .filter(|_| self.hears_a_member() && !self.is_read_only)?;
-        let mut note = self.table.chosen(node).filter(|_| !self.is_busy())?;
+        let mut record = self.table.chosen(node).filter(|_| !self.is_busy())?;
         let known = self.everybody();
         // One that answers and has nothing to do with it keeps what it may bring along later.
-        note.given_up
+        record
+            .given_up
             .retain(|own| known.contains(own) || !self.heard.contains_key(own));
-        let given_up = known.into_iter().filter(|own| note.given_up.contains(own));
+        let given_up = known
+            .into_iter()
+            .filter(|own| record.given_up.contains(own));
         let given_up = given_up.collect();
-        self.stored.choose(&note, self.now);
-        self.table.note = note;
+        self.stored.choose(&record, self.now);
+        self.table.record = record;
         Some(given_up)
     }
 
-    /// The notes that differ from what their machines store, each with the digest of that.
-    pub fn notes(&self) -> Vec<(NodeName, Option<Digest>, Vec<u8>)> {
+    /// The records that differ from what their machines store, each with the digest of that.
+    pub fn records(&self) -> Vec<(NodeName, Option<Digest>, Vec<u8>)> {
         let is_kept = self.members().is_some() && self.hears_a_member() && !self.is_read_only;
         let ours = self
             .heard
             .iter()
             .filter(|(_, own)| is_kept && own.state.cluster.is_some() && !own.state.is_changing());
-        let notes = ours.filter_map(|(node, own)| {
+        let records = ours.filter_map(|(node, own)| {
             let bytes = self.copy_for(node, &self.stored).bytes(own.holds_data);
             let seen = own.stored.as_deref().map(Digest::of);
             (own.stored.as_ref() != Some(&bytes)).then(|| ((*node).clone(), seen, bytes))
         });
-        notes.collect()
+        records.collect()
     }
 
-    pub(super) fn copy_for(&self, node: &NodeName, believed: &StoredNote) -> StoredNote {
+    pub(super) fn copy_for(&self, node: &NodeName, believed: &StoredRecord) -> StoredRecord {
         let is_open = |about: &NodeName| !self.table.are_united(node, about);
         self.witnesses.copy_for(node, believed, is_open)
     }
 
-    pub fn noted(&mut self, node: &NodeName, bytes: Vec<u8>) {
+    pub fn set_stored(&mut self, node: &NodeName, bytes: Vec<u8>) {
         if let Some(heard) = self.heard.get_mut(node) {
             heard.stored = Some(bytes);
         }

@@ -1,4 +1,4 @@
-//! The model's notes as the product reads and rewrites them, so that its rules about witnesses are
+//! The model's records as the product reads and rewrites them, so that its rules about witnesses are
 //! searched too.
 
 use std::sync::LazyLock;
@@ -8,8 +8,8 @@ use windlass_model::ids::NodeName;
 
 use super::plant::{ALL, Set, each};
 use super::rules::Lines;
-use crate::members::stored_note::{Beginner, Membership, NoteLine};
-use crate::members::{StoredNote, Witnesses};
+use crate::members::stored_record::{Beginner, Membership, RecordLine};
+use crate::members::{StoredRecord, Witnesses};
 
 static NAMES: LazyLock<[NodeName; 4]> =
     LazyLock::new(|| ["a", "b", "c", "d"].map(|name| name.parse().unwrap()));
@@ -18,12 +18,12 @@ fn index(node: &NodeName) -> usize {
     NAMES.iter().position(|own| own == node).unwrap()
 }
 
-fn line<T>(at: u8, value: T) -> NoteLine<T> {
+fn line<T>(at: u8, value: T) -> RecordLine<T> {
     let at = Timestamp::from_second(at.into()).unwrap();
-    NoteLine { at, value }
+    RecordLine { at, value }
 }
 
-fn stored(lines: Lines) -> StoredNote {
+fn stored(lines: Lines) -> StoredRecord {
     let parts = each(ALL).filter(|i| lines[*i] != (0, 0)).map(|i| {
         let (at, bits) = lines[i];
         let (took_part, given_up) = (bits & 1 != 0, bits & 2 != 0);
@@ -42,43 +42,43 @@ fn stored(lines: Lines) -> StoredNote {
         node: NAMES[i].clone(),
         by_a_person: false,
     });
-    StoredNote {
+    StoredRecord {
         machines: parts.collect(),
         begins: line(lines[4].0, first),
-        ..StoredNote::default()
+        ..StoredRecord::default()
     }
 }
 
-fn lines(note: &StoredNote) -> Lines {
+fn lines(record: &StoredRecord) -> Lines {
     let mut lines = Lines::default();
-    for (node, NoteLine { at, value }) in &note.machines {
+    for (node, RecordLine { at, value }) in &record.machines {
         let bits = u8::from(value.took_part) + 2 * u8::from(value.given_up);
         lines[index(node)] = (at.as_second() as u8, bits);
     }
-    let first = note.begins.value.as_ref();
+    let first = record.begins.value.as_ref();
     let first = first.map_or(0, |first| index(&first.node) as u8 + 1);
-    lines[4] = (note.begins.at.as_second() as u8, first);
+    lines[4] = (record.begins.at.as_second() as u8, first);
     lines
 }
 
-fn hear(notes: &[Lines; 4], reached: Set, wanted: Set) -> (Witnesses<'static>, StoredNote) {
-    let having = each(reached).filter(|i| notes[*i] != Lines::default());
-    let copies = having.map(|i| (&NAMES[i], stored(notes[i]))).collect();
+fn hear(records: &[Lines; 4], reached: Set, wanted: Set) -> (Witnesses<'static>, StoredRecord) {
+    let having = each(reached).filter(|i| records[*i] != Lines::default());
+    let copies = having.map(|i| (&NAMES[i], stored(records[i]))).collect();
     let all_answer = wanted & !reached == 0;
     let wanted: Vec<NodeName> = each(wanted).map(|i| NAMES[i].clone()).collect();
     Witnesses::hear(copies, (&wanted, all_answer), Timestamp::UNIX_EPOCH)
 }
 
-pub(super) fn believed(notes: &[Lines; 4], reached: Set, wanted: Set) -> Lines {
-    lines(&hear(notes, reached, wanted).1)
+pub(super) fn believed(records: &[Lines; 4], reached: Set, wanted: Set) -> Lines {
+    lines(&hear(records, reached, wanted).1)
 }
 
-/// What machine `i` stores of the new note and of its own.
+/// What machine `i` stores of the new record and of its own.
 pub(super) fn copy_for(
-    (notes, i): (&[Lines; 4], usize),
+    (records, i): (&[Lines; 4], usize),
     new: Lines,
     is_open: impl Fn(usize) -> bool,
 ) -> Lines {
-    let (witnesses, _) = hear(notes, 1 << i, 0);
+    let (witnesses, _) = hear(records, 1 << i, 0);
     lines(&witnesses.copy_for(&NAMES[i], &stored(new), |about| is_open(index(about))))
 }

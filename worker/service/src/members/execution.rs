@@ -1,18 +1,18 @@
-//! Carries out one step: first the notes, then its jobs.
+//! Carries out one step: first the records, then its commands.
 
 use futures_util::future::join_all;
 use windlass_adapters::ports::{NodeError, NodeWriter};
 use windlass_engine::members::policy::StepError;
-use windlass_engine::members::{AnswerWord, ComponentLook, Job, JobKind};
+use windlass_engine::members::{AnswerWord, MembershipCheck, MembershipStep, StepKind};
 use windlass_engine::observed::Observed;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::{ExplainedFailure, NotYet};
 
-/// Of what a job printed, so many lines explain its failure.
+/// Of what a step printed, so many lines explain its failure.
 const LAST_LINES: usize = 2;
 
 pub(super) enum NotDone {
-    /// Something has changed since the look, or another is at work: the next look decides anew.
+    /// Something has changed since the check, or another is at work: the next check decides anew.
     Stale(String),
     Failed(StepError),
 }
@@ -41,20 +41,23 @@ impl From<NodeError> for NotDone {
     }
 }
 
-/// Brings the notes up to date, and returns where that failed.
-pub async fn write_notes<N: NodeWriter>(
+/// Brings the records up to date, and returns where that failed.
+pub async fn write_records<N: NodeWriter>(
     nodes: &N,
-    look: &mut ComponentLook<'_>,
+    check: &mut MembershipCheck<'_>,
 ) -> Vec<(NodeName, NodeError)> {
-    let component = look.component;
-    let writes = look.notes().into_iter().map(async |(node, seen, note)| {
-        let written = nodes.write_note(&node, component, (seen, &note)).await;
-        (node, note, written)
-    });
+    let component = check.component;
+    let writes = check
+        .records()
+        .into_iter()
+        .map(async |(node, seen, record)| {
+            let written = nodes.write_record(&node, component, (seen, &record)).await;
+            (node, record, written)
+        });
     let mut failed = Vec::new();
-    for (node, note, written) in join_all(writes).await {
+    for (node, record, written) in join_all(writes).await {
         match written {
-            Ok(()) => look.noted(&node, note),
+            Ok(()) => check.set_stored(&node, record),
             Err(error) => failed.push((node, error)),
         }
     }
@@ -63,45 +66,45 @@ pub async fn write_notes<N: NodeWriter>(
 
 pub(super) async fn perform<N: NodeWriter>(
     nodes: &N,
-    (look, observed): (&mut ComponentLook<'_>, &Observed),
-    (node, kind): (&NodeName, &JobKind),
+    (check, observed): (&mut MembershipCheck<'_>, &Observed),
+    (node, kind): (&NodeName, &StepKind),
 ) -> Result<(), NotDone> {
-    let needed = look.prepare(node, kind);
-    let mut failed = write_notes(nodes, look).await.into_iter();
+    let needed = check.prepare(node, kind);
+    let mut failed = write_records(nodes, check).await.into_iter();
     if let Some((_, error)) = failed.find(|(own, _)| needed.contains(own)) {
         return Err(error.into());
     }
-    let job = |node, kind| {
-        look.job(node, kind).ok_or_else(|| {
+    let step = |node, kind| {
+        check.step(node, kind).ok_or_else(|| {
             NotDone::Failed(StepError::Failed(format!(
                 "{node} does not have the component"
             )))
         })
     };
-    nodes.carry_out(&job(node, kind.clone())?, &[]).await?;
-    let Some((member, joining)) = look.invitation(node).filter(|_| *kind == JobKind::Join) else {
+    nodes.carry_out(&step(node, kind.clone())?, &[]).await?;
+    let Some((member, joining)) = check.invitation(node).filter(|_| *kind == StepKind::Join) else {
         return Ok(());
     };
     if is_in(nodes, observed, &joining).await {
         return Ok(());
     }
-    let inviting = job(&member, JobKind::Invite(node.clone()))?;
+    let inviting = step(&member, StepKind::Invite(node.clone()))?;
     match nodes.carry_out(&inviting, &[]).await {
         Ok(invitation) => Ok(nodes.carry_out(&joining, &invitation).await.map(drop)?),
         Err(error) => {
-            // The newcomer must not run on half way. If it cannot be reached, the next look finds it.
+            // The newcomer must not run on half way. If it cannot be reached, the next check finds it.
             drop(nodes.carry_out(&joining.abandoned(), &[]).await);
             Err(error.into())
         }
     }
 }
 
-async fn is_in<N: NodeWriter>(nodes: &N, observed: &Observed, job: &Job) -> bool {
-    let state = observed.state(&job.node);
-    let Some(held) = state.and_then(|state| state.component(&job.component)) else {
+async fn is_in<N: NodeWriter>(nodes: &N, observed: &Observed, step: &MembershipStep) -> bool {
+    let state = observed.state(&step.node);
+    let Some(held) = state.and_then(|state| state.component(&step.component)) else {
         return false;
     };
-    let reply = nodes.member_state(&job.node, held).await;
+    let reply = nodes.member_state(&step.node, held).await;
     let said = reply.ok().and_then(|reply| reply.said.ok());
     said.is_some_and(|said| AnswerWord::is_in(&said))
 }

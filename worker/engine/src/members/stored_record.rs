@@ -1,5 +1,5 @@
-//! The note as each node stores it. Every line has its time, and of two copies the newer *line* counts:
-//! a machine notes by itself that its step is done, while a worker may still write what it saw before.
+//! The membership record as each node stores it. Every line has its time, and of two copies the newer *line* counts:
+//! a machine records by itself that its step is done, while a worker may still write what it saw before.
 //! Whose copy of a line is believed at all, `witnesses` says.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,27 +8,27 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
 
-use super::note::MembersNote;
+use super::record::MembershipRecord;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct StoredNote {
-    pub(super) machines: BTreeMap<NodeName, NoteLine<Membership>>,
+pub struct StoredRecord {
+    pub(super) machines: BTreeMap<NodeName, RecordLine<Membership>>,
     /// By which the system knew each machine when it was in last. One that left is in no release.
-    pub(super) addresses: BTreeMap<NodeName, NoteLine<String>>,
-    pub(super) begins: NoteLine<Option<Beginner>>,
+    pub(super) addresses: BTreeMap<NodeName, RecordLine<String>>,
+    pub(super) begins: RecordLine<Option<Beginner>>,
     /// Of the commit that was rolled out last, which a keeper's own may be behind.
-    pub(super) wanted: NoteLine<Vec<NodeName>>,
+    pub(super) wanted: RecordLine<Vec<NodeName>>,
     /// Whether somebody was in, and since when.
-    pub(super) founded: NoteLine<bool>,
+    pub(super) founded: RecordLine<bool>,
     /// Whether something is waited for, and since when.
-    pub(super) waits: NoteLine<bool>,
+    pub(super) waits: RecordLine<bool>,
     /// This machine was in. It is the only line that is not copied to the others.
     pub(super) holds_data: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct NoteLine<T> {
+pub(super) struct RecordLine<T> {
     pub(super) at: Timestamp,
     pub(super) value: T,
 }
@@ -57,7 +57,7 @@ pub(super) struct Beginner {
     pub(super) by_a_person: bool,
 }
 
-impl<T: Ord + Clone> NoteLine<T> {
+impl<T: Ord + Clone> RecordLine<T> {
     fn merge(&mut self, other: &Self) {
         if other > self {
             self.clone_from(other);
@@ -78,13 +78,13 @@ impl<T: Ord + Clone> NoteLine<T> {
     }
 }
 
-impl StoredNote {
+impl StoredRecord {
     /// Empty where a node has none.
     pub fn read(bytes: Option<&[u8]>) -> Result<Self, serde_json::Error> {
         bytes.map_or_else(|| Ok(Self::default()), serde_json::from_slice)
     }
 
-    /// Believes every line of the other, which a note from a node does not deserve.
+    /// Believes every line of the other, which a record from a node does not deserve.
     pub fn merge(&mut self, other: &Self) {
         for (node, line) in &other.machines {
             self.machines.entry(node.clone()).or_default().merge(line);
@@ -115,12 +115,12 @@ impl StoredNote {
             .unwrap_or_default()
     }
 
-    pub fn note(&self) -> MembersNote<NodeName> {
+    pub fn record(&self) -> MembershipRecord<NodeName> {
         let those = |is: fn(Membership) -> bool| {
             let lines = self.machines.iter().filter(|(_, line)| is(line.value));
             lines.map(|(node, _)| node.clone()).collect()
         };
-        MembersNote {
+        MembershipRecord {
             took_part: those(|part| part.took_part),
             given_up: those(|part| part.given_up),
             begins: self.begins.value.as_ref().map(|own| own.node.clone()),
@@ -128,25 +128,25 @@ impl StoredNote {
     }
 
     /// Writes anew the lines that differ.
-    pub(super) fn update(&mut self, note: &MembersNote<NodeName>, now: Timestamp) {
-        let known = self.machines.keys().chain(&note.took_part);
-        let all: BTreeSet<NodeName> = known.chain(&note.given_up).cloned().collect();
+    pub(super) fn update(&mut self, record: &MembershipRecord<NodeName>, now: Timestamp) {
+        let known = self.machines.keys().chain(&record.took_part);
+        let all: BTreeSet<NodeName> = known.chain(&record.given_up).cloned().collect();
         for node in all {
             let part = Membership {
-                took_part: note.took_part.contains(&node),
-                given_up: note.given_up.contains(&node),
+                took_part: record.took_part.contains(&node),
+                given_up: record.given_up.contains(&node),
             };
             self.machines.entry(node).or_default().change(part, now);
         }
-        if note.begins.as_ref() != self.begins.value.as_ref().map(|own| &own.node) {
-            self.begins.write(beginner(note, false), now);
+        if record.begins.as_ref() != self.begins.value.as_ref().map(|own| &own.node) {
+            self.begins.write(beginner(record, false), now);
         }
     }
 
     /// The same for a person's word, whose time counts from now even if it is repeated.
-    pub(super) fn choose(&mut self, note: &MembersNote<NodeName>, now: Timestamp) {
-        self.update(note, now);
-        self.begins.write(beginner(note, true), now);
+    pub(super) fn choose(&mut self, record: &MembershipRecord<NodeName>, now: Timestamp) {
+        self.update(record, now);
+        self.begins.write(beginner(record, true), now);
     }
 
     /// When a person said who is to begin.
@@ -159,7 +159,7 @@ impl StoredNote {
         &self.wanted.value
     }
 
-    /// `rolled_out`: when the roll ended. Another worker may have noted a later one meanwhile.
+    /// `rolled_out`: when the roll ended. Another worker may have recorded a later one meanwhile.
     pub(super) fn want(&mut self, nodes: &[NodeName], rolled_out: Timestamp) {
         if rolled_out > self.wanted.at {
             self.wanted.change(nodes.to_vec(), rolled_out);
@@ -201,7 +201,7 @@ impl StoredNote {
     }
 }
 
-fn beginner(note: &MembersNote<NodeName>, by_a_person: bool) -> Option<Beginner> {
-    let node = note.begins.clone()?;
+fn beginner(record: &MembershipRecord<NodeName>, by_a_person: bool) -> Option<Beginner> {
+    let node = record.begins.clone()?;
     Some(Beginner { node, by_a_person })
 }

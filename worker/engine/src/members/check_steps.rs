@@ -1,112 +1,112 @@
-//! Turns a step into what the nodes note before it, and the jobs that carry it out.
+//! Turns a due step into what the nodes record before it, and the commands that carry it out.
 
 use windlass_model::ids::{Digest, NodeName};
 use windlass_model::release::{Apply, Command, ReleaseComponent};
 
-use super::job::{Job, JobKind};
-use super::look::{ComponentLook, Heard};
-use super::note::MembersNote;
+use super::check::{Heard, MembershipCheck};
+use super::record::MembershipRecord;
 use super::shell;
+use super::step::{MembershipStep, StepKind};
 use crate::observed::DueMark;
 
-impl ComponentLook<'_> {
-    /// Notes what must be known before the step, and returns who must have stored that.
-    pub fn prepare(&mut self, node: &NodeName, kind: &JobKind) -> Vec<NodeName> {
-        let note = self.table.note.clone();
+impl MembershipCheck<'_> {
+    /// Records what must be known before the step, and returns who must have stored that.
+    pub fn prepare(&mut self, node: &NodeName, kind: &StepKind) -> Vec<NodeName> {
+        let record = self.table.record.clone();
         let mut needed = vec![node.clone()];
-        self.table.note = match kind {
-            JobKind::Bootstrap => {
-                // Of two workers that found it at once, only one can change all their notes.
+        self.table.record = match kind {
+            StepKind::Bootstrap => {
+                // Of two workers that found it at once, only one can change all their records.
                 let wanted = self.table.wanted.iter();
-                let wanted = wanted.filter(|own| !note.given_up.contains(*own));
-                needed.extend(wanted.chain(&note.took_part).cloned());
-                note.before_bootstrap(node)
+                let wanted = wanted.filter(|own| !record.given_up.contains(*own));
+                needed.extend(wanted.chain(&record.took_part).cloned());
+                record.before_bootstrap(node)
             }
-            JobKind::Join => {
+            StepKind::Join => {
                 needed.extend(self.member().cloned());
                 if let Some(heard) = self.heard.get_mut(node) {
                     heard.holds_data = false;
                 }
-                note.before_join(node)
+                record.before_join(node)
             }
-            _ => note,
+            _ => record,
         };
-        self.stored.update(&self.table.note, self.now);
+        self.stored.update(&self.table.record, self.now);
         needed
     }
 
     /// One that is in and whose data counts; if there is a choice, one that stays.
     fn member(&self) -> Option<&NodeName> {
         let inside = self.table.inside().into_iter();
-        let inside = inside.filter(|own| !self.table.note.given_up.contains(*own));
+        let inside = inside.filter(|own| !self.table.record.given_up.contains(*own));
         inside.min_by_key(|own| !self.table.wanted.contains(own))
     }
 
-    /// The job of a step. That of a newcomer that needs an invitation only starts its service.
-    pub fn job(&self, node: &NodeName, kind: JobKind) -> Option<Job> {
+    /// The step as the node gets it. That of a newcomer that needs an invitation only starts its service.
+    pub fn step(&self, node: &NodeName, kind: StepKind) -> Option<MembershipStep> {
         let heard = self.heard.get(node)?;
         let (held, members) = (heard.held?, heard.members());
-        let mut job = self.bare(node, kind.clone())?;
+        let mut step = self.bare(node, kind.clone())?;
         let marks = self.marks_for_dependants(heard, &kind);
         let said = heard.reply().and_then(|own| own.said.clone().ok());
-        job.expects = members.map(|own| own.state.to_string()).zip(said);
+        step.expects = members.map(|own| own.state.to_string()).zip(said);
         match kind {
-            JobKind::Bootstrap => {
+            StepKind::Bootstrap => {
                 let own = members.map(|own| own.bootstrap.clone());
                 let own = own.filter(|own| !own.is_empty());
-                job.commands = own.unwrap_or_else(|| usual(held));
-                job.variables.push(("WINDLASS_GIVEN_UP", self.given_up()));
-                self.coming_in(&mut job, heard);
+                step.commands = own.unwrap_or_else(|| usual(held));
+                step.variables.push(("WINDLASS_GIVEN_UP", self.given_up()));
+                self.coming_in(&mut step, heard);
             }
-            JobKind::Wake => (job.commands, job.clears) = (usual(held), vec![DueMark::Apply]),
-            JobKind::Join if self.invitation(node).is_some() => {
-                (job.commands, job.stops) = (usual(held), true);
+            StepKind::Wake => (step.commands, step.clears) = (usual(held), vec![DueMark::Apply]),
+            StepKind::Join if self.invitation(node).is_some() => {
+                (step.commands, step.stops) = (usual(held), true);
             }
-            JobKind::Join | JobKind::Start => {
-                job.commands = usual(held);
-                self.coming_in(&mut job, heard);
+            StepKind::Join | StepKind::Start => {
+                step.commands = usual(held);
+                self.coming_in(&mut step, heard);
                 // A restart that failed may have left it drained.
-                let undrain = held.undrain.iter().filter(|_| kind == JobKind::Start);
-                job.commands.extend(undrain.cloned());
+                let undrain = held.undrain.iter().filter(|_| kind == StepKind::Start);
+                step.commands.extend(undrain.cloned());
             }
-            JobKind::Apply => {
+            StepKind::Apply => {
                 let mut first = commands(held, Apply::is_first);
                 first.retain(|_| !self.skips_first(node, heard.state));
-                job.commands = [first, held.drain.clone(), usual(held)].concat();
-                self.coming_in(&mut job, heard);
-                job.commands.extend(held.undrain.iter().cloned());
+                step.commands = [first, held.drain.clone(), usual(held)].concat();
+                self.coming_in(&mut step, heard);
+                step.commands.extend(held.undrain.iter().cloned());
             }
-            JobKind::Once => {
+            StepKind::Once => {
                 let last = commands(held, |apply| apply.once && !apply.is_first());
-                job.commands = [commands(held, Apply::is_first), last].concat();
-                job.clears = vec![DueMark::Once];
+                step.commands = [commands(held, Apply::is_first), last].concat();
+                step.clears = vec![DueMark::Once];
             }
-            JobKind::Invite(other) => {
-                job.commands.extend(members?.invite.clone());
+            StepKind::Invite(other) => {
+                step.commands.extend(members?.invite.clone());
                 let address = self.held_address(&other).unwrap_or_default();
-                job.variables.extend(about(&other, address));
-                job.expects = None;
+                step.variables.extend(about(&other, address));
+                step.expects = None;
             }
-            JobKind::Forget(other) => {
-                job.commands.extend(members?.forget.clone());
-                job.variables
+            StepKind::Forget(other) => {
+                step.commands.extend(members?.forget.clone());
+                step.variables
                     .extend(about(&other, self.old_address(&other)));
             }
-            JobKind::Remove => {
-                job.commands.clone_from(&held.remove);
-                job.after = Some(self.after(node, self.table.note.clone().left(node), false));
+            StepKind::Remove => {
+                step.commands.clone_from(&held.remove);
+                step.after = Some(self.after(node, self.table.record.clone().left(node), false));
             }
         }
-        job.commands.splice(..0, marks);
-        Some(job)
+        step.commands.splice(..0, marks);
+        Some(step)
     }
 
     /// For `members.reapply`. The marks are written before the step, so that no crash loses them.
     /// They take effect only once the node is in.
-    fn marks_for_dependants(&self, heard: &Heard<'_>, kind: &JobKind) -> Vec<Command> {
+    fn marks_for_dependants(&self, heard: &Heard<'_>, kind: &StepKind) -> Vec<Command> {
         let members = heard.members();
         let reapplies = members.is_some_and(|members| members.state.directives.reapply);
-        if !reapplies || !matches!(kind, JobKind::Bootstrap | JobKind::Join) {
+        if !reapplies || !matches!(kind, StepKind::Bootstrap | StepKind::Join) {
             return Vec::new();
         }
         let release = heard.state.current.iter();
@@ -124,30 +124,30 @@ impl ComponentLook<'_> {
         marks
     }
 
-    /// For a newcomer whose component has `invite` or `join`: the member's job, and its own that
+    /// For a newcomer whose component has `invite` or `join`: the member's step, and its own that
     /// follows. What the first prints is the input of the second.
-    pub fn invitation(&self, node: &NodeName) -> Option<(NodeName, Job)> {
+    pub fn invitation(&self, node: &NodeName) -> Option<(NodeName, MembershipStep)> {
         let heard = self.heard.get(node)?;
         let members = heard.members()?;
         members.invite.as_ref().or(members.join.as_ref())?;
-        let mut job = self.bare(node, JobKind::Join)?;
-        job.commands.extend(members.join.clone());
-        self.coming_in(&mut job, heard);
-        Some((self.member()?.clone(), job))
+        let mut step = self.bare(node, StepKind::Join)?;
+        step.commands.extend(members.join.clone());
+        self.coming_in(&mut step, heard);
+        Some((self.member()?.clone(), step))
     }
 
-    fn bare(&self, node: &NodeName, kind: JobKind) -> Option<Job> {
+    fn bare(&self, node: &NodeName, kind: StepKind) -> Option<MembershipStep> {
         let heard = self.heard.get(node)?;
         let mut variables = vec![("WINDLASS_STEP", kind.word().to_owned())];
         if self.may_overlap(&kind) {
             // For the agent, whose lock otherwise keeps out another worker's steps.
             variables.push(("WINDLASS_PARALLEL", "yes".to_owned()));
         }
-        Some(Job {
+        Some(MembershipStep {
             node: node.clone(),
             component: self.component.clone(),
             release: heard.state.current.as_ref()?.digest,
-            note: heard.stored.as_deref().map(Digest::of),
+            record: heard.stored.as_deref().map(Digest::of),
             expects: None,
             variables,
             commands: Vec::new(),
@@ -159,25 +159,30 @@ impl ComponentLook<'_> {
         })
     }
 
-    fn coming_in(&self, job: &mut Job, heard: &Heard<'_>) {
-        job.clears = vec![DueMark::Apply];
+    fn coming_in(&self, step: &mut MembershipStep, heard: &Heard<'_>) {
+        step.clears = vec![DueMark::Apply];
         if let Some(members) = heard.members() {
-            job.commands.push(shell::comes_in(self.component, members));
-            let note = self.table.note.clone().came_in(&job.node);
-            job.after = Some(self.after(&job.node, note, true));
-            job.stops = true;
+            step.commands.push(shell::comes_in(self.component, members));
+            let record = self.table.record.clone().came_in(&step.node);
+            step.after = Some(self.after(&step.node, record, true));
+            step.stops = true;
         }
     }
 
-    fn after(&self, node: &NodeName, note: MembersNote<NodeName>, holds_data: bool) -> Vec<u8> {
+    fn after(
+        &self,
+        node: &NodeName,
+        record: MembershipRecord<NodeName>,
+        holds_data: bool,
+    ) -> Vec<u8> {
         let mut stored = self.stored.clone();
-        stored.update(&note, self.now);
+        stored.update(&record, self.now);
         self.copy_for(node, &stored).bytes(holds_data)
     }
 
     /// Empty unless a person chose.
     fn given_up(&self) -> String {
-        let all = self.table.note.given_up.iter().map(NodeName::as_str);
+        let all = self.table.record.given_up.iter().map(NodeName::as_str);
         let all = all.filter(|_| self.stored.chosen_at().is_some());
         all.collect::<Vec<_>>().join(" ")
     }

@@ -27,25 +27,25 @@ use crate::roll::Probes;
 
 /// Without clustered services, only another commit gives the task work.
 const IDLE_PAUSE: Duration = Duration::from_secs(60);
-/// Less than two pauses, so that a late health check is replaced by a look.
+/// Less than two pauses, so that a late health check is replaced by a membership check.
 const HEALTH_LASTS: Duration = Duration::from_secs(45);
 const LOCK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The last commit for which a step of each component was interrupted.
 type InterruptedFor = parking_lot::Mutex<BTreeMap<ComponentName, String>>;
 
-pub(super) struct Lookout {
+pub(super) struct MembershipMonitor {
     deployer: Arc<DeployHandler<SshFleet>>,
     rolled: RolledCommit,
     commit: Option<String>,
-    /// `None` where nothing needs looks.
-    looks: Option<(Arc<Model>, Wanted)>,
+    /// `None` where nothing needs membership checks.
+    definitions: Option<(Arc<Model>, Wanted)>,
     /// The connections to the nodes of the known commit.
     nodes: Option<Nodes>,
     memory: Memory,
     /// A step has succeeded since there was last nothing to do.
     has_stepped: bool,
-    /// When the last look or its substitute ended, if it found everything healthy.
+    /// When the last membership check or its substitute ended, if it found everything healthy.
     calm_at: Option<Timestamp>,
     calm: Option<Calm>,
     /// The sentences that were logged last.
@@ -53,7 +53,7 @@ pub(super) struct Lookout {
     interrupted_for: InterruptedFor,
 }
 
-impl Lookout {
+impl MembershipMonitor {
     pub(super) fn new(
         deployer: Arc<DeployHandler<SshFleet>>,
         rolled: RolledCommit,
@@ -63,7 +63,7 @@ impl Lookout {
             deployer,
             rolled,
             commit: None,
-            looks: None,
+            definitions: None,
             nodes: None,
             memory: Memory::beside_health_monitor(querying),
             has_stepped: false,
@@ -78,7 +78,7 @@ impl Lookout {
         let Some(commit) = self.rolled.borrow_and_update().clone() else {
             return;
         };
-        self.looks = commit.model.and_then(|model| {
+        self.definitions = commit.model.and_then(|model| {
             let wanted = Wanted::new(&model, &commit.components, commit.confirmed)?;
             Some((model, wanted))
         });
@@ -90,9 +90,9 @@ impl Lookout {
         }
     }
 
-    /// `None` where nothing needs looks.
-    async fn look(&mut self) -> anyhow::Result<Option<Round>> {
-        let Some((model, wanted)) = &self.looks else {
+    /// `None` where nothing needs membership checks.
+    async fn check(&mut self) -> anyhow::Result<Option<Round>> {
+        let Some((model, wanted)) = &self.definitions else {
             return Ok(None);
         };
         let reconciler = &self.deployer.reconciler;
@@ -144,8 +144,8 @@ impl Lookout {
         });
     }
 
-    /// A health check queries the members too, so one that found them healthy replaces a look.
-    /// Never two in a row: the records may have to be written.
+    /// A health check queries the members too, so one that found them healthy replaces a membership
+    /// check. Never two in a row: the records may have to be written.
     fn pause_after_health_check(&mut self, now: Timestamp) -> Option<Duration> {
         let (calm_at, reconciler) = (self.calm_at.take()?, &self.deployer.reconciler);
         let surveys = reconciler.roller.live.surveys();
@@ -156,7 +156,7 @@ impl Lookout {
         (counts && !self.is_rolling()).then_some(left)
     }
 
-    /// `None` unless the last look and a recent health check both found the members healthy.
+    /// `None` unless the last membership check and a recent health check both found the members healthy.
     async fn fingerprint(&mut self, now: Timestamp) -> Option<String> {
         let reconciler = &self.deployer.reconciler;
         let surveys = reconciler.roller.live.surveys();
@@ -190,8 +190,8 @@ fn are_healthy(standings: &[Standing]) -> bool {
     !standings.is_empty() && standings.iter().all(Standing::is_well)
 }
 
-/// A due step or a member in its turn asks for a look every two seconds, which slows a roll down,
-/// although no step can begin before its end. Answers that must settle for a step stay watched.
+/// A due step or a member in its turn asks for a membership check every two seconds, which slows a
+/// roll down, although no step can begin before its end. Answers that must settle for a step stay watched.
 async fn wait_while_blocked(round: &Round, rolling: &Mutex<()>) {
     let may_settle = round.standings.iter().any(|it| !it.next.is_empty());
     if !round.is_busy || round.changed || may_settle {
@@ -205,7 +205,7 @@ async fn wait_while_blocked(round: &Round, rolling: &Mutex<()>) {
 }
 
 /// At a stop, a step that is under way goes on on its node.
-impl PeriodicTask for Lookout {
+impl PeriodicTask for MembershipMonitor {
     const NAME: &'static str = "membership";
     const RETRY: Duration = Duration::from_secs(60);
 
@@ -222,7 +222,7 @@ impl PeriodicTask for Lookout {
         }
         self.follow_rolled_commit();
         let was_rolling = self.is_rolling();
-        let Some(round) = self.look().await? else {
+        let Some(round) = self.check().await? else {
             return Ok(IDLE_PAUSE);
         };
         if self.has_stepped && !round.changed {

@@ -3,9 +3,9 @@
 
 use windlass_model::ids::NodeName;
 
-use super::look::{ComponentLook, Heard};
+use super::check::{Heard, MembershipCheck};
 
-impl<'a> ComponentLook<'a> {
+impl<'a> MembershipCheck<'a> {
     /// Whether the repository gives the address to another member, and not to this machine.
     fn is_anothers(&self, node: &NodeName, address: &str) -> bool {
         let means = |own: &NodeName| self.machines.means(own, address);
@@ -21,8 +21,8 @@ impl<'a> ComponentLook<'a> {
             .and_then(Heard::members)?
             .address
             .as_str();
-        let is_taken = self.stored.addresses().any(|(other, noted)| {
-            other != node && noted == address && self.table.note.took_part.contains(other)
+        let is_taken = self.stored.addresses().any(|(other, recorded)| {
+            other != node && recorded == address && self.table.record.took_part.contains(other)
         });
         let is_sure = address.is_empty() || self.machines.means(node, address);
         (is_sure || !(is_taken || self.is_anothers(node, address))).then_some(address)
@@ -30,10 +30,10 @@ impl<'a> ComponentLook<'a> {
 
     /// The address that it had when it was in last; empty if there is none to rely on.
     pub(super) fn old_address(&self, node: &NodeName) -> &str {
-        let mut noted = self.stored.addresses();
-        let noted = noted.find_map(|(own, address)| (own == node).then_some(address));
-        let noted = noted.filter(|address| !self.is_anothers(node, address));
-        noted
+        let mut recorded = self.stored.addresses();
+        let recorded = recorded.find_map(|(own, address)| (own == node).then_some(address));
+        let recorded = recorded.filter(|address| !self.is_anothers(node, address));
+        recorded
             .or_else(|| self.held_address(node))
             .unwrap_or_default()
     }
@@ -47,11 +47,11 @@ impl<'a> ComponentLook<'a> {
         let members = || order().filter(|node| self.witnesses.is_member(node));
         let named = order().find(|node| node.as_str() == text);
         let holder = || members().find(|node| self.held_address(node) == Some(text));
-        let noted = || {
-            let mut noted = self.stored.addresses().map(|(node, _)| node);
-            noted.find(|node| node.as_str() == text || self.old_address(node) == text)
+        let recorded = || {
+            let mut recorded = self.stored.addresses().map(|(node, _)| node);
+            recorded.find(|node| node.as_str() == text || self.old_address(node) == text)
         };
-        let known = named.or_else(holder).or_else(noted);
+        let known = named.or_else(holder).or_else(recorded);
         known.or_else(|| self.machines.addresses.get(text)).cloned()
     }
 }

@@ -1,4 +1,4 @@
-//! What a look has to tell: who says what, and which entries of `watch` are to be asked.
+//! What a membership check has to tell: who says what, and which entries of `watch` are to be asked.
 
 use std::collections::BTreeSet;
 
@@ -6,12 +6,12 @@ use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
 
 use super::answer::AnswerWord;
-use super::job::JobKind;
-use super::look::ComponentLook;
+use super::check::MembershipCheck;
 use super::standing::{MachineStanding, Standing, Watched};
+use super::step::StepKind;
 use super::table::Wait;
 
-impl<'a> ComponentLook<'a> {
+impl<'a> MembershipCheck<'a> {
     /// The entries of `watch`, without those of members that are not in, and those to be asked from
     /// a node that is unreachable or in its turn.
     fn all_watched(&self) -> Vec<(&'a NodeName, &'a Gate)> {
@@ -51,7 +51,7 @@ impl<'a> ComponentLook<'a> {
 
     pub(super) fn everybody(&self) -> Vec<NodeName> {
         let holders = self.heard.iter().filter(|(_, own)| own.members().is_some());
-        let others = self.table.note.took_part.iter();
+        let others = self.table.record.took_part.iter();
         let all = self.table.wanted.iter().chain(others);
         let mut seen = BTreeSet::new();
         let all = all.chain(holders.map(|(node, _)| *node));
@@ -96,7 +96,7 @@ impl<'a> ComponentLook<'a> {
     }
 
     /// `due`: as `due` gave it. What failed and what the probes of `watch` find, the caller adds.
-    pub fn standing(&self, settled: bool, due: &[(NodeName, JobKind)]) -> Standing {
+    pub fn standing(&self, settled: bool, due: &[(NodeName, StepKind)]) -> Standing {
         let decision = self.decide(settled);
         let since = self.stored.waits_since();
         // In the first seconds of every ordinary boot the line to type would be wrong.
