@@ -295,7 +295,7 @@ suites:
     needs: [page]
     tests:
       - "windlass::integration endless::"
-      - "windlass::integration page::"
+      - "windlass::integration preview_page::"
       - "windlass::integration untrusted::"
     inputs:
       - worker/render/src/check/
@@ -306,7 +306,7 @@ suites:
       - worker/service/src/preview/
       - worker/service/src/web/previews/
       - worker/tests/endless.rs
-      - worker/tests/page.rs
+      - worker/tests/preview_page.rs
       - worker/tests/untrusted/
 
   - name: queue
@@ -503,7 +503,7 @@ suites:
       - worker/service/src/daemon/rolling_tasks.rs
       - worker/service/src/health/nodes.rs
       - worker/service/src/roll/rolling_task/
-      - worker/service/src/web/page/grid.rs
+      - worker/service/src/web/ui/grid.rs
 
   - name: upgrades
     image: stack
@@ -650,7 +650,7 @@ suites:
     image: core
     needs: [authority, broker, page]
     tests:
-      - "windlass-tests::e2e owner_page::"
+      - "windlass-tests::e2e web_ui::"
       - "windlass-tests::e2e story::"
       - "windlass-tests::e2e story::demo::every_step_does_so_"
     inputs:
@@ -665,14 +665,14 @@ suites:
       - tests/src/browser.rs
       - tests/src/cluster/
       - tests/src/demo/
-      - tests/tests/owner_page.rs
+      - tests/tests/web_ui.rs
       - tests/tests/story
       - worker/render/src/component/
       - worker/render/src/render/
       - worker/report/src/report/alert.rs
       - worker/service/src/deploy/distributed_roll.rs
       - worker/service/src/overview/
-      - worker/service/src/web/page/
+      - worker/service/src/web/ui/
 
   - name: application-health
     image: core
@@ -687,8 +687,8 @@ suites:
       - worker/service/src/daemon/status_socket.rs
       - worker/service/src/roll/application_log.rs
       - worker/service/src/overview/short_status.rs
-      - worker/service/src/web/page/grid.rs
-      - worker/service/src/web/page/logs.
+      - worker/service/src/web/ui/grid.rs
+      - worker/service/src/web/ui/logs.
 
   - name: incidents-sites
     image: core

@@ -9,6 +9,6 @@ mod gate;
 mod newer;
 mod ordering;
 mod orders;
-mod requests;
+mod pull_requests;
 mod stopped;
 mod worker;

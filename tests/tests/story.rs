@@ -5,4 +5,4 @@ mod day;
 mod demo;
 mod fixture;
 mod mended;
-mod requests;
+mod pull_requests;

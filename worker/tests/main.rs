@@ -8,7 +8,7 @@ mod definitions;
 mod digests;
 mod endless;
 mod manual;
-mod page;
+mod preview_page;
 mod regressions;
 mod schemas;
 mod starter_checks;

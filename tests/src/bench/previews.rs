@@ -64,8 +64,8 @@ pub fn previews(windlass: &Path, sites: u16, rounds: usize, logs: &Path) -> Resu
     })
 }
 
-/// Opens a request with one changed line; returns the milliseconds from its webhook to the verdict
-/// at the forge.
+/// Opens a pull request with one changed line; returns the milliseconds from its webhook to the
+/// verdict at the forge.
 pub(super) fn post(forge: &Fake, worker: &Worker, sites: u16, number: u16) -> Result<f64> {
     let (path, text) = site(number, FIRST_PORT + sites + number);
     let request = u64::from(number);

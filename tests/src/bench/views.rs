@@ -1,5 +1,5 @@
-//! How long each view of the page takes and how large it is, with many sites on real nodes and a full
-//! history. The aim is under 100 ms and 200 kB.
+//! How long each view of the web UI takes and how large it is, with many sites on real nodes and a
+//! full history. The aim is under 100 ms and 200 kB.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -85,7 +85,7 @@ pub fn views(windlass: &Path, sites: u16, rounds: usize, logs: &Path) -> Result<
     })
 }
 
-/// Opens a request, and returns the path of its page.
+/// Opens a pull request, and returns the path of its page.
 fn preview(rolled: &ManySites, sites: u16) -> Result<String> {
     post(&rolled.forge, &rolled.worker, sites, 1)?;
     let state = rolled.forge.state();

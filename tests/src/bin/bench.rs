@@ -91,16 +91,17 @@ struct Run {
     /// How often a new image tag is rolled out, beside `docker service update`; 0: leave it out.
     #[arg(long, default_value_t = 3, env = "BENCH_TAG_ROUNDS")]
     tag_rounds: usize,
-    /// How many requests are opened until their comment says what merging would do; 0: leave it out.
+    /// How many pull requests are opened until their comment says what merging would do; 0: leave
+    /// it out.
     #[arg(long, default_value_t = 5, env = "BENCH_PREVIEW_ROUNDS")]
     preview_rounds: usize,
     /// How many sites the previewed repository has.
     #[arg(long, default_value_t = 500, env = "BENCH_PREVIEW_SITES", value_parser = clap::value_parser!(u16).range(10..=5000))]
     preview_sites: u16,
-    /// How often each view of the page is loaded; 0: leave it out.
+    /// How often each view of the web UI is loaded; 0: leave it out.
     #[arg(long, default_value_t = 20, env = "BENCH_VIEW_ROUNDS")]
     view_rounds: usize,
-    /// How many sites the page has to show.
+    /// How many sites the web UI has to show.
     #[arg(long, default_value_t = 1000, env = "BENCH_VIEW_SITES", value_parser = clap::value_parser!(u16).range(2..=5000))]
     view_sites: u16,
     /// The tools (default: all). Ratios need the floor.

@@ -358,7 +358,7 @@ impl Cluster {
         Worker::start(self, &self.windlass, "", 0)
     }
 
-    /// The same with a token for API and page, a sweep every few seconds, and further keys.
+    /// The same with a token for API and web UI, a sweep every few seconds, and further keys.
     pub fn worker_with_token(&self, token: &str, more: &str) -> anyhow::Result<Worker> {
         private(&self.dir().join("token"), token.as_bytes())?;
         let sweep = if more.contains("sweep:") {

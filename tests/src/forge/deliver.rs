@@ -22,11 +22,11 @@ pub enum Word {
     Pushed(u64),
     Merged(u64),
     Closed(u64),
-    /// Request and comment.
+    /// Pull request and comment.
     Commented(u64, u64),
-    /// Request and review.
+    /// Pull request and review.
     Reviewed(u64, u64),
-    /// Request and comment. Forges send a delivery for each edit of our own comment, too.
+    /// Pull request and comment. Forges send a delivery for each edit of our own comment, too.
     Edited(u64, u64),
 }
 

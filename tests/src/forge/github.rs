@@ -9,7 +9,7 @@ use super::ci::{combined_status, workflow_runs};
 use super::fields::filled;
 use super::github_comments::{comments, one_comment, reviews, timeline};
 use super::github_permissions::{rights, team};
-use super::state::{BOT, Request, State, Status};
+use super::state::{BOT, FakePullRequest, State, Status};
 use super::token_scopes::{administers, refused};
 
 pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
@@ -40,7 +40,7 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
     match (method, rest) {
         ("GET", []) => repository(state),
         ("GET", ["pulls"]) => pulls(state, question),
-        ("GET", ["pulls", number]) => match state.requests.get(&id(number)) {
+        ("GET", ["pulls", number]) => match state.pull_requests.get(&id(number)) {
             Some(request) => ok(pull(state, question, (id(number), request))),
             None => missing(),
         },
@@ -83,12 +83,12 @@ fn repository(state: &State) -> Answer {
 
 fn pulls(state: &State, question: &Question) -> Answer {
     let wants_open = question.query("state") != Some("closed");
-    let all = state.requests.iter();
+    let all = state.pull_requests.iter();
     let wanted = all.filter(|(_, request)| request.open == wants_open);
     let pulls = wanted.map(|(number, request)| {
         let mut pull = pull(state, question, (*number, request));
         if state.flavour == ForgeKind::GitHub {
-            // Only the answer about a single request has this field.
+            // Only the answer about a single pull request has this field.
             pull.as_object_mut().unwrap().remove("merged");
         }
         pull
@@ -102,7 +102,7 @@ fn matching_refs(state: &State, name: &str) -> Answer {
         return refuse(StatusCode::FORBIDDEN, "Resource not accessible");
     };
     let references = queue.iter().filter_map(|(number, commit)| {
-        let (branch, base) = (&state.requests[number].base, "1".repeat(40));
+        let (branch, base) = (&state.pull_requests[number].base, "1".repeat(40));
         let found = format!("heads/gh-readonly-queue/{branch}/pr-{number}-{base}");
         let object = json!({ "type": "commit", "sha": commit });
         found
@@ -275,7 +275,7 @@ pub(super) fn user(state: &State, login: &str) -> Value {
 pub(super) fn pull(
     state: &State,
     question: &Question,
-    (number, request): (u64, &Request),
+    (number, request): (u64, &FakePullRequest),
 ) -> Value {
     let version = question.headers.get("x-github-api-version");
     // The newest version omits the field, and may become the default at any time.
@@ -283,7 +283,7 @@ pub(super) fn pull(
     let flavour = state.flavour;
     let made = match flavour {
         ForgeKind::GitHub if is_newest => None,
-        // An open request has the commit of a trial merge.
+        // An open pull request has the commit of a trial merge.
         ForgeKind::GitHub => request.merged.as_ref().or(Some(&request.head)),
         _ => request.merged.as_ref(),
     };

@@ -14,9 +14,9 @@ pub(super) fn comments(
     state: &mut State,
     question: &Question,
     method: &str,
-    request: u64,
+    pull_request: u64,
 ) -> Answer {
-    if !state.requests.contains_key(&request) {
+    if !state.pull_requests.contains_key(&pull_request) {
         return missing();
     }
     if method == "POST" {
@@ -24,11 +24,14 @@ pub(super) fn comments(
         if is_too_long(state, &text) {
             return refuse(StatusCode::UNPROCESSABLE_ENTITY, "body is too long");
         }
-        let written = state.comment(request, BOT, &text);
+        let written = state.comment(pull_request, BOT, &text);
         let written = state.comments.iter().find(|it| it.id == written).unwrap();
         return Answer::One(StatusCode::CREATED, comment(state, written));
     }
-    let of = state.comments.iter().filter(|it| it.request == request);
+    let of = state
+        .comments
+        .iter()
+        .filter(|it| it.pull_request == pull_request);
     let of = of.map(|it| comment(state, it)).collect();
     match state.flavour {
         ForgeKind::GitHub => Answer::List(of),
@@ -75,8 +78,8 @@ pub(super) fn one_comment(state: &mut State, question: &Question, method: &str, 
 
 /// Gitea's and Forgejo's timeline. They cut the page before they remove comments beside lines, and
 /// an empty page is null.
-pub(super) fn timeline(state: &State, question: &Question, request: u64) -> Answer {
-    if state.flavour == ForgeKind::GitHub || !state.requests.contains_key(&request) {
+pub(super) fn timeline(state: &State, question: &Question, pull_request: u64) -> Answer {
+    if state.flavour == ForgeKind::GitHub || !state.pull_requests.contains_key(&pull_request) {
         return missing();
     }
     let of = |known: Value| filled(state.flavour, "timeline", known);
@@ -84,12 +87,20 @@ pub(super) fn timeline(state: &State, question: &Question, request: u64) -> Answ
         0,
         Some(of(json!({ "id": 1, "type": "pull_push", "body": "{}" }))),
     )];
-    for it in state.comments.iter().filter(|it| it.request == request) {
+    for it in state
+        .comments
+        .iter()
+        .filter(|it| it.pull_request == pull_request)
+    {
         let mut entry = of(comment(state, it));
         entry["type"] = "comment".into();
         entries.push((it.id, Some(entry)));
     }
-    for it in state.reviews.iter().filter(|it| it.request == request) {
+    for it in state
+        .reviews
+        .iter()
+        .filter(|it| it.pull_request == pull_request)
+    {
         entries.extend(it.lines.iter().map(|line| (line.id, None)));
         let at = |at: Timestamp| time(state.flavour, at);
         let entry = of(json!({
@@ -109,11 +120,11 @@ pub(super) fn timeline(state: &State, question: &Question, request: u64) -> Answ
     })
 }
 
-pub(super) fn reviews(state: &State, request: u64, path: &[&str]) -> Answer {
+pub(super) fn reviews(state: &State, pull_request: u64, path: &[&str]) -> Answer {
     let of: Vec<&Review> = state
         .reviews
         .iter()
-        .filter(|it| it.request == request)
+        .filter(|it| it.pull_request == pull_request)
         .collect();
     let lines = |it: &Review| {
         let lines = it.lines.iter().map(|of| line(state, it, of));
@@ -191,13 +202,13 @@ pub(super) fn comment(state: &State, it: &Comment) -> Value {
     });
     let mut comment = filled(state.flavour, "comment", known);
     // Gitea has different fields for a pull request's address and an issue's.
-    let request = it.request;
+    let pull_request = it.pull_request;
     if state.flavour == ForgeKind::GitHub {
-        let address = format!("https://git.invalid/api/v3/repos/ops/cluster/issues/{request}");
+        let address = format!("https://git.invalid/api/v3/repos/ops/cluster/issues/{pull_request}");
         comment["issue_url"] = address.into();
     } else {
         comment["issue_url"] = "".into();
-        let address = format!("https://git.invalid/ops/cluster/pulls/{request}");
+        let address = format!("https://git.invalid/ops/cluster/pulls/{pull_request}");
         comment["pull_request_url"] = address.into();
     }
     comment

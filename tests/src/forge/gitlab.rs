@@ -7,7 +7,7 @@ use super::ForgeKind;
 use super::answers::{Answer, Question, missing, ok, refuse};
 use super::ci::{jobs, pipelines};
 use super::fields::filled;
-use super::state::{BOT, Comment, Request, State, Status};
+use super::state::{BOT, Comment, FakePullRequest, State, Status};
 
 /// Characters of a note.
 const LONGEST: usize = 1_000_000;
@@ -44,7 +44,7 @@ pub(super) fn answer(state: &mut State, question: &Question) -> Answer {
 fn of_project(state: &mut State, question: &Question, method: &str, rest: &[&str]) -> Answer {
     match (method, rest) {
         ("GET", ["merge_requests"]) => list(state, question),
-        ("GET", ["merge_requests", number]) => match state.requests.get(&id(number)) {
+        ("GET", ["merge_requests", number]) => match state.pull_requests.get(&id(number)) {
             Some(request) => ok(merge(state, id(number), request)),
             None => missing(),
         },
@@ -97,7 +97,7 @@ fn member_of(state: &State, group: u64, wanted: u64) -> Answer {
 fn list(state: &State, question: &Question) -> Answer {
     let base = question.query("target_branch");
     let wants_merged = question.query("state") == Some("merged");
-    let wanted = state.requests.iter().filter(|(_, request)| {
+    let wanted = state.pull_requests.iter().filter(|(_, request)| {
         let is_it = if wants_merged {
             request.merged.is_some()
         } else {
@@ -149,12 +149,15 @@ fn notes(
     request: u64,
     rest: &[&str],
 ) -> Answer {
-    if !state.requests.contains_key(&request) {
+    if !state.pull_requests.contains_key(&request) {
         return missing();
     }
     match (method, rest) {
         ("GET", []) => {
-            let of = state.comments.iter().filter(|it| it.request == request);
+            let of = state
+                .comments
+                .iter()
+                .filter(|it| it.pull_request == request);
             let known = json!({ "id": 1, "body": "added 1 commit", "system": true, "author": user(state, "alice") });
             let system = filled(ForgeKind::GitLab, "comment", known);
             let notes = of.map(|it| note(state, it));
@@ -173,7 +176,7 @@ fn notes(
             let found = state
                 .comments
                 .iter()
-                .position(|it| it.id == id(wanted) && it.request == request);
+                .position(|it| it.id == id(wanted) && it.pull_request == request);
             let Some(found) = found else { return missing() };
             if method != "GET" {
                 if state.comments[found].author != BOT {
@@ -236,7 +239,7 @@ fn user(state: &State, login: &str) -> Value {
     filled(ForgeKind::GitLab, "user", known)
 }
 
-fn merge(state: &State, number: u64, request: &Request) -> Value {
+fn merge(state: &State, number: u64, request: &FakePullRequest) -> Value {
     let stage = match (&request.merged, request.open) {
         (Some(_), _) => "merged",
         (None, true) => "opened",
@@ -281,7 +284,7 @@ pub(super) fn edits(state: &State, question: &Question) -> Answer {
 fn note(state: &State, it: &Comment) -> Value {
     let known = json!({
         "id": it.id, "body": it.body, "author": user(state, &it.author), "system": false,
-        "noteable_type": "MergeRequest", "noteable_iid": it.request, "resolvable": false,
+        "noteable_type": "MergeRequest", "noteable_iid": it.pull_request, "resolvable": false,
         "created_at": it.created.to_string(), "updated_at": touched(it).to_string(),
     });
     filled(ForgeKind::GitLab, "comment", known)

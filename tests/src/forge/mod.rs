@@ -1,7 +1,7 @@
-//! A Git server with requests, comments, statuses and permissions that a test can see and change.
-//! It implements the documented REST interfaces of GitHub, Gitea, Forgejo or GitLab, sends their
-//! webhooks, and has a real repository that Git's own program serves. Everything uses TLS with its
-//! own authority.
+//! A Git server with pull requests, comments, statuses and permissions that a test can see and
+//! change. It implements the documented REST interfaces of GitHub, Gitea, Forgejo or GitLab, sends
+//! their webhooks, and has a real repository that Git's own program serves. Everything uses TLS
+//! with its own authority.
 
 mod answers;
 mod ci;

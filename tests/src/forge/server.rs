@@ -141,7 +141,7 @@ impl Fake {
         let branch = format!("request-{number}");
         git::run(&self.work, &["switch", "--quiet", "-c", &branch, "main"]);
         let head = self.commit(&branch, files);
-        let request = state::Request {
+        let request = state::FakePullRequest {
             author: author.to_owned(),
             branch,
             base: "main".to_owned(),
@@ -150,7 +150,7 @@ impl Fake {
             open: true,
             merged: None,
         };
-        self.state().requests.insert(number, request);
+        self.state().pull_requests.insert(number, request);
         self.point(number, &head);
         head
     }
@@ -162,7 +162,7 @@ impl Fake {
         self.point(number, &head);
         let mut state = self.state();
         state
-            .requests
+            .pull_requests
             .get_mut(&number)
             .unwrap()
             .head
@@ -180,17 +180,17 @@ impl Fake {
         git::run(&self.work, &["push", "--quiet", "origin", "main"]);
         let commit = git::run(&self.work, &["rev-parse", "HEAD"]);
         let mut state = self.state();
-        let request = state.requests.get_mut(&number).unwrap();
+        let request = state.pull_requests.get_mut(&number).unwrap();
         (request.open, request.merged) = (false, Some(commit.clone()));
         commit
     }
 
     /// Closes it without merging it.
     pub fn close(&self, number: u64) {
-        self.state().requests.get_mut(&number).unwrap().open = false;
+        self.state().pull_requests.get_mut(&number).unwrap().open = false;
     }
 
-    /// Where the forge keeps the request's head.
+    /// Where the forge keeps the pull request's head.
     fn point(&self, number: u64, head: &str) {
         let kind = if self.flavour == ForgeKind::GitLab {
             "merge-requests"

@@ -17,9 +17,9 @@ pub struct Account {
 }
 
 #[derive(Debug, Clone)]
-pub struct Request {
+pub struct FakePullRequest {
     pub author: String,
-    /// The branch of the repository that the request comes from.
+    /// The branch of the repository that the pull request comes from.
     pub branch: String,
     pub base: String,
     pub head: String,
@@ -32,7 +32,7 @@ pub struct Request {
 #[derive(Debug, Clone)]
 pub struct Comment {
     pub id: u64,
-    pub request: u64,
+    pub pull_request: u64,
     pub author: String,
     pub body: String,
     pub edits: u32,
@@ -56,7 +56,7 @@ pub struct Review {
     pub id: u64,
     /// The id that a comment would have; Gitea and Forgejo number both in one order.
     pub place: u64,
-    pub request: u64,
+    pub pull_request: u64,
     pub author: String,
     pub body: String,
     /// Comments beside lines, written before the review was sent; and answers to them.
@@ -192,7 +192,7 @@ pub struct State {
     /// Whether the forge is down.
     pub away: bool,
     pub accounts: BTreeMap<String, Account>,
-    pub requests: BTreeMap<u64, Request>,
+    pub pull_requests: BTreeMap<u64, FakePullRequest>,
     pub comments: Vec<Comment>,
     pub reviews: Vec<Review>,
     pub statuses: Vec<Status>,
@@ -206,8 +206,8 @@ pub struct State {
     pub protection: Vec<Value>,
     /// GitHub's rules that apply to `main`.
     pub rules: Vec<Value>,
-    /// GitHub's queued requests, each with the commit that the queue made for it. `None`: the token
-    /// may not list branches.
+    /// GitHub's queued pull requests, each with the commit that the queue made for it. `None`: the
+    /// token may not list branches.
     pub merge_queue: Option<BTreeMap<u64, String>>,
     /// Whether the token may read how branches are protected.
     pub shows: bool,
@@ -259,7 +259,7 @@ impl State {
             },
             away: false,
             accounts: accounts.map(|(name, it)| (name.to_owned(), it)).into(),
-            requests: BTreeMap::new(),
+            pull_requests: BTreeMap::new(),
             comments: Vec::new(),
             reviews: Vec::new(),
             statuses: Vec::new(),
@@ -280,18 +280,18 @@ impl State {
         }
     }
 
-    pub fn comment(&mut self, request: u64, author: &str, body: &str) -> u64 {
-        let comment = self.written(request, author, body);
+    pub fn comment(&mut self, pull_request: u64, author: &str, body: &str) -> u64 {
+        let comment = self.written(pull_request, author, body);
         self.comments.push(comment);
         self.last_id
     }
 
-    fn written(&mut self, request: u64, author: &str, body: &str) -> Comment {
+    fn written(&mut self, pull_request: u64, author: &str, body: &str) -> Comment {
         self.last_id += 1;
         let now = Timestamp::now();
         Comment {
             id: self.last_id,
-            request,
+            pull_request,
             author: author.to_owned(),
             body: body.to_owned(),
             edits: 0,
@@ -303,20 +303,20 @@ impl State {
 
     /// Sends a review with comments beside lines; returns the number that deliveries name. At
     /// GitLab they are comments.
-    pub fn review(&mut self, request: u64, author: &str, body: &str, lines: &[&str]) -> u64 {
+    pub fn review(&mut self, pull_request: u64, author: &str, body: &str, lines: &[&str]) -> u64 {
         if self.flavour == ForgeKind::GitLab {
             let texts = lines.iter().chain([&body]);
-            return texts.fold(0, |_, text| self.comment(request, author, text));
+            return texts.fold(0, |_, text| self.comment(pull_request, author, text));
         }
         let lines = lines.iter();
-        let lines = lines.map(|line| self.written(request, author, line));
+        let lines = lines.map(|line| self.written(pull_request, author, line));
         let lines = lines.collect();
         self.last_id += 1;
         let id = self.reviews.len() as u64 + 1;
         self.reviews.push(Review {
             id,
             place: self.last_id,
-            request,
+            pull_request,
             author: author.to_owned(),
             body: body.to_owned(),
             lines,
@@ -331,11 +331,11 @@ impl State {
     }
 
     /// Answers a comment beside a line of the newest review. At GitHub that is another review.
-    pub fn reply(&mut self, request: u64, author: &str, body: &str) -> u64 {
+    pub fn reply(&mut self, pull_request: u64, author: &str, body: &str) -> u64 {
         if matches!(self.flavour, ForgeKind::GitHub | ForgeKind::GitLab) {
-            return self.review(request, author, "", &[body]);
+            return self.review(pull_request, author, "", &[body]);
         }
-        let line = self.written(request, author, body);
+        let line = self.written(pull_request, author, body);
         self.reviews.last_mut().unwrap().lines.push(line);
         self.last_id
     }
@@ -362,36 +362,42 @@ impl State {
 
     /// The time of the last change, as forges write it: another one after each comment and each
     /// edit.
-    pub(super) fn updated(&self, request: u64) -> String {
-        let comments = self.comments.iter().filter(|it| it.request == request);
+    pub(super) fn updated(&self, pull_request: u64) -> String {
+        let comments = self
+            .comments
+            .iter()
+            .filter(|it| it.pull_request == pull_request);
         let count: i64 = comments.map(|it| 1 + i64::from(it.edits)).sum();
-        let reviews = self.reviews.iter().filter(|it| it.request == request);
+        let reviews = self
+            .reviews
+            .iter()
+            .filter(|it| it.pull_request == pull_request);
         let count = count + reviews.map(|it| 1 + it.lines.len() as i64).sum::<i64>();
         let at = Timestamp::from_second(1_790_000_000 + count);
         at.unwrap_or_default().to_string()
     }
 
-    /// The comments of the worker's account on a request.
-    pub fn own(&self, request: u64) -> Vec<&Comment> {
+    /// The comments of the worker's account on a pull request.
+    pub fn own(&self, pull_request: u64) -> Vec<&Comment> {
         let comments = self.comments.iter();
         comments
-            .filter(|it| it.request == request && it.author == BOT)
+            .filter(|it| it.pull_request == pull_request && it.author == BOT)
             .collect()
     }
 
     /// Those of them that show what merging does to a cluster, and later how it went. There should
     /// be one.
-    pub fn previews(&self, request: u64, cluster: &str) -> Vec<&Comment> {
+    pub fn previews(&self, pull_request: u64, cluster: &str) -> Vec<&Comment> {
         let cluster = cluster.parse().unwrap();
-        let mut own = self.own(request);
+        let mut own = self.own(pull_request);
         own.retain(|it| is_preview_comment(&it.body, &cluster));
         own
     }
 
     /// Those of them that say what a person must do after the merge.
-    pub fn notices(&self, request: u64, cluster: &str) -> Vec<&Comment> {
+    pub fn notices(&self, pull_request: u64, cluster: &str) -> Vec<&Comment> {
         let cluster = cluster.parse().unwrap();
-        let mut own = self.own(request);
+        let mut own = self.own(pull_request);
         own.retain(|it| noticed(&it.body, &cluster).is_some());
         own
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 use windlass_adapters::forge::{ForgeAddress, ForgeClient};
 use windlass_adapters::ports::forge::{
-    Account, ForgeError, ForgeReader as _, ForgeWriter as _, MergeRight, RequestState,
+    Account, ForgeError, ForgeReader as _, ForgeWriter as _, MergeRight, PullRequestState,
 };
 use windlass_report::preview::{CommitState, CommitStatus};
 use windlass_tests::forge::{Fake, ForgeKind, Instead, Weather};
@@ -21,8 +21,8 @@ pub(crate) fn client(fake: &Fake) -> ForgeClient {
     .unwrap()
 }
 
-/// A repository with one commit, and a request by alice.
-pub(crate) fn with_request(flavour: ForgeKind) -> (Fake, ForgeClient, String) {
+/// A repository with one commit, and a pull request by alice.
+pub(crate) fn with_pull_request(flavour: ForgeKind) -> (Fake, ForgeClient, String) {
     let fake = Fake::start(flavour);
     fake.push_main(&[("a", "1")]);
     let head = fake.open(12, "alice", &[("a", "2")]);
@@ -39,26 +39,26 @@ fn status(state: CommitState) -> CommitStatus {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requests_are_read_alike_from_every_forge() {
+async fn pull_requests_are_read_alike_from_every_forge() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, head) = with_request(flavour);
+        let (fake, client, head) = with_pull_request(flavour);
         assert_eq!(client.whoami().await.unwrap().login, "windlass-bot");
-        let listed = client.open_requests("main").await.unwrap();
+        let listed = client.open_pull_requests("main").await.unwrap();
         assert_eq!((listed.len(), listed[0].number), (1, 12), "{flavour:?}");
         assert_eq!(listed[0].head, head);
-        assert!(client.open_requests("dev").await.unwrap().is_empty());
-        let request = client.request(12).await.unwrap().unwrap();
+        assert!(client.open_pull_requests("dev").await.unwrap().is_empty());
+        let request = client.pull_request(12).await.unwrap().unwrap();
         assert_eq!(
             (request.branch.as_str(), request.stage),
-            ("main", RequestState::Open)
+            ("main", PullRequestState::Open)
         );
         assert_eq!(
             (request.author.login.as_str(), request.foreign),
             ("alice", false)
         );
-        assert_eq!(client.request(13).await.unwrap(), None);
+        assert_eq!(client.pull_request(13).await.unwrap(), None);
         fake.open(13, "mallory", &[("a", "3")]);
-        let strange = client.request(13).await.unwrap().unwrap();
+        let strange = client.pull_request(13).await.unwrap().unwrap();
         assert!(strange.foreign, "{flavour:?}");
         for (account, may) in [(request.author, true), (strange.author, false)] {
             assert_eq!(
@@ -76,29 +76,29 @@ async fn requests_are_read_alike_from_every_forge() {
             MergeRight::No
         );
         let commit = fake.merge(12);
-        let merged = client.request(12).await.unwrap().unwrap();
+        let merged = client.pull_request(12).await.unwrap().unwrap();
         assert_eq!(
             merged.stage,
-            RequestState::Merged(Some(commit)),
+            PullRequestState::Merged(Some(commit)),
             "{flavour:?}"
         );
-        fake.state().requests.get_mut(&13).unwrap().open = false;
-        let listed = client.merged_requests("main").await.unwrap();
+        fake.state().pull_requests.get_mut(&13).unwrap().open = false;
+        let listed = client.merged_pull_requests("main").await.unwrap();
         assert_eq!(listed, [merged], "not the one that was closed: {flavour:?}");
-        assert!(client.merged_requests("dev").await.unwrap().is_empty());
+        assert!(client.merged_pull_requests("dev").await.unwrap().is_empty());
         fake.state().sees = false;
         assert!(matches!(
-            client.open_requests("main").await,
+            client.open_pull_requests("main").await,
             Err(ForgeError::Denied(_))
         ));
-        assert_eq!(client.request(12).await.unwrap(), None);
+        assert_eq!(client.pull_request(12).await.unwrap(), None);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn comments_are_written_edited_and_found_on_any_page() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, head) = with_request(flavour);
+        let (fake, client, head) = with_pull_request(flavour);
         for n in 0..150 {
             fake.state().comment(12, "mallory", &format!("comment {n}"));
         }
@@ -158,12 +158,12 @@ async fn comments_are_written_edited_and_found_on_any_page() {
 #[tokio::test(flavor = "multi_thread")]
 async fn accounts_that_are_nobodys_hold_up_nobody() {
     for flavour in [ForgeKind::GitHub, ForgeKind::Gitea, ForgeKind::Forgejo] {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         fake.open(13, "ghost", &[("b", "1")]);
-        let request = client.request(13).await.unwrap().unwrap();
+        let request = client.pull_request(13).await.unwrap().unwrap();
         let may = client.may_merge(&request.author, "main").await.unwrap();
         assert_eq!(may, MergeRight::No);
-        assert_eq!(client.open_requests("main").await.unwrap().len(), 2);
+        assert_eq!(client.open_pull_requests("main").await.unwrap().len(), 2);
         for author in ["ghost", "gitea-actions", "alice"] {
             fake.state().comment(12, author, "windlass retry");
         }
@@ -182,9 +182,9 @@ async fn accounts_that_are_nobodys_hold_up_nobody() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_did_not_change_is_not_sent_again() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         for _ in 0..3 {
-            assert_eq!(client.open_requests("main").await.unwrap().len(), 1);
+            assert_eq!(client.open_pull_requests("main").await.unwrap().len(), 1);
         }
         let asked = fake.state().asked.clone();
         let unchanged = asked.iter().filter(|it| it.ends_with(" 304")).count();
@@ -193,23 +193,32 @@ async fn what_did_not_change_is_not_sent_again() {
         let expected = (3, if known { 2 } else { 0 });
         assert_eq!((asked.len(), unchanged), expected, "{flavour:?} {asked:?}");
         let head = fake.push(12, &[("a", "4")]);
-        assert_eq!(client.open_requests("main").await.unwrap()[0].head, head);
+        assert_eq!(
+            client.open_pull_requests("main").await.unwrap()[0].head,
+            head
+        );
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_weather_is_waited_out_and_no_comment_is_written_twice() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         let weather = [
             Weather::Broken,
             Weather::Busy(1),
             Weather::Slow(Duration::from_millis(50)),
         ];
         fake.state().weather = weather.into();
-        assert!(client.request(12).await.unwrap().is_some(), "{flavour:?}");
+        assert!(
+            client.pull_request(12).await.unwrap().is_some(),
+            "{flavour:?}"
+        );
         fake.state().weather = [Weather::CutOff].into();
-        assert!(client.request(12).await.unwrap().is_some(), "{flavour:?}");
+        assert!(
+            client.pull_request(12).await.unwrap().is_some(),
+            "{flavour:?}"
+        );
         let before = fake.state().asked("POST", "");
         fake.state().weather = [Weather::Broken].into();
         let written = client.write_comment(12, "once").await;
@@ -220,7 +229,7 @@ async fn bad_weather_is_waited_out_and_no_comment_is_written_twice() {
         assert_eq!(fake.state().asked("POST", "") - before, 1);
         // The client does not wait for a forge that asks for an hour.
         fake.state().weather = [Weather::Busy(3600)].into();
-        let busy = client.request(12).await.unwrap_err();
+        let busy = client.pull_request(12).await.unwrap_err();
         let hour = Some(Duration::from_secs(3600));
         assert!(
             matches!(busy, ForgeError::Away { again, .. } if again == hour),
@@ -233,7 +242,7 @@ async fn bad_weather_is_waited_out_and_no_comment_is_written_twice() {
 /// branch's protection excludes.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_burst_at_github_is_no_word_about_rights() {
-    let (fake, client, _) = with_request(ForgeKind::GitHub);
+    let (fake, client, _) = with_pull_request(ForgeKind::GitHub);
     let clear = Weather::Slow(Duration::ZERO);
     let dora = Account {
         id: 33,
@@ -258,9 +267,9 @@ async fn a_burst_at_github_is_no_word_about_rights() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_token_that_expires_is_told_without_it_and_its_successor_is_used() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         fake.state().expired = true;
-        let error = client.request(12).await.unwrap_err();
+        let error = client.pull_request(12).await.unwrap_err();
         assert!(matches!(error, ForgeError::Token(_)), "{error}");
         let words = format!("{error} {error:?} {client:?}");
         assert!(
@@ -272,9 +281,9 @@ async fn a_token_that_expires_is_told_without_it_and_its_successor_is_used() {
             let mut state = fake.state();
             (state.token, state.expired) = ("the-next-one".to_owned(), false);
         }
-        assert!(client.request(12).await.unwrap().is_some());
+        assert!(client.pull_request(12).await.unwrap().is_some());
         std::fs::remove_file(fake.token_file()).unwrap();
-        let error = client.request(12).await.unwrap_err();
+        let error = client.pull_request(12).await.unwrap_err();
         assert!(error.to_string().contains("cannot read"), "{error}");
     }
 }
@@ -282,7 +291,7 @@ async fn a_token_that_expires_is_told_without_it_and_its_successor_is_used() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_webhook_is_made_once_and_brought_up_to_date() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         let url = "https://windlass.example.org/hooks/x";
         client
             .set_hook(None, url, "a secret of theirs")
@@ -306,8 +315,8 @@ async fn a_webhook_is_made_once_and_brought_up_to_date() {
 
 /// Forgejo then answers "not found" about its pull requests.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_repository_without_a_commit_has_no_requests() {
-    let (fake, client, _) = with_request(ForgeKind::Forgejo);
+async fn a_repository_without_a_commit_has_no_pull_requests() {
+    let (fake, client, _) = with_pull_request(ForgeKind::Forgejo);
     let missing = || Instead {
         method: "GET".to_owned(),
         endpoint: "pulls".to_owned(),
@@ -315,17 +324,17 @@ async fn a_repository_without_a_commit_has_no_requests() {
         body: json!({ "message": "The target couldn't be found." }),
     };
     fake.state().instead = Some(missing());
-    let denied = client.open_requests("main").await;
+    let denied = client.open_pull_requests("main").await;
     assert!(matches!(denied, Err(ForgeError::Denied(_))), "{denied:?}");
     fake.state().instead = Some(missing());
     fake.state().empty = true;
-    assert!(client.open_requests("main").await.unwrap().is_empty());
+    assert!(client.open_pull_requests("main").await.unwrap().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn webhooks_beyond_the_first_page_are_found() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         for n in 0..51 {
             let url = format!("https://{n}.example.org/hooks/x");
             client.set_hook(None, &url, "a secret").await.unwrap();
@@ -340,7 +349,7 @@ async fn webhooks_beyond_the_first_page_are_found() {
 /// A thumbs-up counts as a change of the comment there.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_thumbs_up_at_gitlab_is_no_edit() {
-    let (fake, client, _) = with_request(ForgeKind::GitLab);
+    let (fake, client, _) = with_pull_request(ForgeKind::GitLab);
     let liked = fake.state().comment(12, "alice", "windlass release");
     let edited = fake.state().comment(12, "alice", "windlass retry");
     let other = fake.state().comment(12, "alice", "Fine.");
@@ -368,7 +377,7 @@ async fn a_thumbs_up_at_gitlab_is_no_edit() {
 #[tokio::test(flavor = "multi_thread")]
 async fn whose_token_it_is_is_asked_once_for_each_token() {
     for flavour in ForgeKind::ALL {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         for _ in 0..3 {
             client.whoami().await.unwrap();
         }

@@ -14,15 +14,15 @@ use windlass_adapters::forge::ForgeClient;
 use windlass_adapters::git::mirror::Mirror;
 use windlass_adapters::git::remote::{GitCredentials, Remote};
 use windlass_adapters::git::source::GitSource;
-use windlass_adapters::ports::forge::ForgeRequest;
+use windlass_adapters::ports::forge::ForgePullRequest;
 use windlass_adapters::queue::{EventQueue as _, QueueBackend};
 use windlass_adapters::store::Store;
 use windlass_report::preview::{self, CommentLimits, Preview, Verdict};
-use windlass_service::deploy::review_gate::{CommitRange, MergedRequests as _};
+use windlass_service::deploy::review_gate::{CommitRange, MergedPullRequests as _};
 use windlass_service::inbound::forge_webhooks::{self, ForgeHook, Watch, WebhookContext};
 use windlass_service::inbound::signature::WebhookSecrets;
 use windlass_service::pull_request::handler::{Previewer, PullRequestHandler};
-use windlass_service::pull_request::merged_requests::ForgeMergedRequests;
+use windlass_service::pull_request::merged_pull_requests::ForgeMergedPullRequests;
 use windlass_service::pull_request::preview_policy::{PreviewPolicy, Who};
 use windlass_service::roll::live_status::LiveStatus;
 use windlass_tests::forge::{Fake, ForgeKind, SECRET, Word, headers};
@@ -35,11 +35,11 @@ struct Nothing;
 impl Previewer for Nothing {
     async fn preview(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         _: bool,
         _: &CancellationToken,
     ) -> Option<Preview> {
-        let previewed = preview::Request {
+        let previewed = preview::PullRequest {
             number: request.number,
             head: request.head.clone(),
             base: "1".repeat(40),
@@ -50,15 +50,15 @@ impl Previewer for Nothing {
     }
 }
 
-struct RequestFixture {
+struct PullRequestFixture {
     fake: Fake,
     queue: QueueBackend,
     hook: Arc<ForgeHook>,
     requests: PullRequestHandler<ForgeClient, Nothing>,
-    merges: ForgeMergedRequests<ForgeClient>,
+    merges: ForgeMergedPullRequests<ForgeClient>,
     /// Events that the handler has completed.
     done: BTreeSet<String>,
-    /// The commit of `main` before any request.
+    /// The commit of `main` before any pull request.
     base: String,
     head: String,
 }
@@ -76,8 +76,8 @@ fn mirrored(dir: &Path) -> GitSource {
     GitSource::new(Mirror::new(dir.join("mirror.git"), remote, String::new()))
 }
 
-impl RequestFixture {
-    /// A forge with request 12 by alice, which the worker has previewed.
+impl PullRequestFixture {
+    /// A forge with pull request 12 by alice, which the worker has previewed.
     async fn new(flavour: ForgeKind) -> Self {
         let fake = Fake::start(flavour);
         if flavour == ForgeKind::GitLab {
@@ -118,7 +118,7 @@ impl RequestFixture {
             stop: CancellationToken::new(),
             state: Default::default(),
         };
-        let merges = ForgeMergedRequests {
+        let merges = ForgeMergedPullRequests {
             cluster,
             others: Vec::new(),
             branch: "main".to_owned(),
@@ -210,7 +210,7 @@ impl RequestFixture {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_review_holds_and_releases_as_a_comment_does() {
     for flavour in ForgeKind::ALL {
-        let mut fixture = RequestFixture::new(flavour).await;
+        let mut fixture = PullRequestFixture::new(flavour).await;
         fixture
             .review("alice", "Windlass hold until monday", &[])
             .await;
@@ -269,7 +269,7 @@ async fn a_review_holds_and_releases_as_a_comment_does() {
 #[tokio::test(flavor = "multi_thread")]
 async fn before_a_roll_reviews_are_read_that_nobody_told_of() {
     for flavour in ForgeKind::ALL {
-        let fixture = RequestFixture::new(flavour).await;
+        let fixture = PullRequestFixture::new(flavour).await;
         fixture.fake.merge(12);
         assert_eq!(fixture.held().await, None, "{flavour:?}");
         let by = |who: &str| Some(who.to_owned());
@@ -301,7 +301,7 @@ async fn before_a_roll_reviews_are_read_that_nobody_told_of() {
 /// At GitHub everyone who may write can edit a review, and the list of reviews does not show it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_review_that_was_edited_into_a_release_releases_nothing() {
-    let fixture = RequestFixture::new(ForgeKind::GitHub).await;
+    let fixture = PullRequestFixture::new(ForgeKind::GitHub).await;
     fixture.fake.merge(12);
     fixture
         .fake
@@ -321,7 +321,7 @@ async fn a_review_that_was_edited_into_a_release_releases_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hold_on_a_later_page_is_found_behind_many_comments_beside_lines() {
     for flavour in [ForgeKind::Gitea, ForgeKind::Forgejo, ForgeKind::GitHub] {
-        let fixture = RequestFixture::new(flavour).await;
+        let fixture = PullRequestFixture::new(flavour).await;
         fixture.fake.merge(12);
         fixture.fake.state().review(12, "dora", "", &["Hm."; 28]);
         fixture

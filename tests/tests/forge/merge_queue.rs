@@ -50,12 +50,12 @@ fn status(commit: &str, state: &str, context: &str) -> Status {
 }
 
 #[test]
-fn a_commit_of_the_merge_queue_follows_the_status_of_its_request() -> Result<()> {
+fn a_commit_of_the_merge_queue_follows_the_status_of_its_pull_request() -> Result<()> {
     let fake = Fake::start(ForgeKind::GitHub);
     fake.push_main(&[("a", "1")]);
     let merged_head = fake.open(11, "alice", &[("b", "1")]);
     fake.merge(11);
-    // A stranger's request stays pending.
+    // A stranger's pull request stays pending.
     let head = fake.open(12, "mallory", &[("a", "2")]);
     let (merged, queued) = ("a".repeat(40), "b".repeat(40));
     fake.state().merge_queue = Some([(11, merged.clone()), (12, queued.clone())].into());

@@ -1,11 +1,12 @@
-//! Open requests while the branch and the nodes change: others are merged and pushed meanwhile.
+//! Open pull requests while the branch and the nodes change: others are merged and pushed
+//! meanwhile.
 
 use anyhow::Result;
 use windlass_tests::forge::{ForgeKind, Word};
 
 use super::fixture::{APP, ForgeFixture, component};
 
-/// A component for each request, so that they do not conflict.
+/// A component for each pull request, so that they do not conflict.
 fn other(name: &str, text: &str) -> (String, String) {
     let path = format!("components/{name}/component.yaml");
     let component = format!(
@@ -21,7 +22,7 @@ fn changes(name: &str) -> String {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn open_requests_follow_the_branch_and_show_only_their_own_difference() -> Result<()> {
+fn open_pull_requests_follow_the_branch_and_show_only_their_own_difference() -> Result<()> {
     // Polls are rare here: the push and the roll must wake what follows.
     let place = ForgeFixture::with_poll(ForgeKind::Gitea, "on_divergence: roll", "1h")?;
     let requests = [(12, "first"), (13, "second")];
@@ -60,7 +61,7 @@ fn open_requests_follow_the_branch_and_show_only_their_own_difference() -> Resul
     assert_eq!(place.deliver("merged", Word::Merged(13)), 202);
     assert_eq!(place.deliver("push-13", Word::Push), 202);
     place.says(13, "Rolled out to vps1")?;
-    // The closed request's commit may be the head of another request.
+    // The closed pull request's commit may be the head of another request.
     let state = place.fake.state();
     let said = state.status(&heads[0]).map(|it| it.description.as_str());
     assert!(

@@ -144,8 +144,8 @@ async fn ask(client: &ForgeClient, record: &Record, comment: u64) -> Result<(), 
     match (&*record.method, &*record.endpoint) {
         ("GET", "user") => client.whoami().await.map(drop),
         ("GET", "personal_access_tokens/self") => client.scopes().await.map(drop),
-        ("GET", "pulls" | "merge_requests") => client.open_requests("main").await.map(drop),
-        ("GET", "pulls/*" | "merge_requests/*") => client.request(12).await.map(drop),
+        ("GET", "pulls" | "merge_requests") => client.open_pull_requests("main").await.map(drop),
+        ("GET", "pulls/*" | "merge_requests/*") => client.pull_request(12).await.map(drop),
         ("GET", "issues/*/comments" | "issues/*/timeline" | "merge_requests/*/notes") => {
             client.comments(12).await.map(drop)
         }

@@ -9,7 +9,7 @@ use windlass_tests::forge::{ForgeKind, State, Word};
 
 use super::fixture::{APP, ForgeFixture, component};
 
-/// A request that was previewed, and merged with what was pushed to it since.
+/// A pull request that was previewed, and merged with what was pushed to it since.
 fn diverge(place: &ForgeFixture) -> Result<(String, u64)> {
     place
         .fake

@@ -5,7 +5,7 @@ use windlass_adapters::forge::ForgeClient;
 use windlass_adapters::ports::forge::{Account, ForgeReader as _, MergeRight};
 use windlass_tests::forge::{Fake, ForgeKind};
 
-use super::clients::with_request;
+use super::clients::with_pull_request;
 
 /// Whether each of these may merge into `main`.
 async fn may(client: &ForgeClient, fake: &Fake) -> [bool; 3] {
@@ -23,7 +23,7 @@ async fn may(client: &ForgeClient, fake: &Fake) -> [bool; 3] {
 /// alice maintains, dora writes, mallory reads.
 #[tokio::test(flavor = "multi_thread")]
 async fn who_may_merge_is_what_the_branchs_protection_says_at_gitlab() {
-    let (fake, client, _) = with_request(ForgeKind::GitLab);
+    let (fake, client, _) = with_pull_request(ForgeKind::GitLab);
     let role = |level: u64| json!({ "access_level": level, "user_id": null, "group_id": null });
     let rule =
         |name: &str, levels: &[Value]| json!({ "name": name, "merge_access_levels": levels });
@@ -64,7 +64,7 @@ async fn who_may_merge_is_what_the_branchs_protection_says_at_gitlab() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_may_merge_is_what_the_branchs_protection_says_at_github() {
-    let (fake, client, _) = with_request(ForgeKind::GitHub);
+    let (fake, client, _) = with_pull_request(ForgeKind::GitHub);
     assert_eq!(may(&client, &fake).await, [true, true, false]);
     let team = ("ops".to_owned(), vec!["dora".to_owned()]);
     fake.state().teams.insert(7, team);
@@ -91,7 +91,7 @@ async fn who_may_merge_is_what_the_branchs_protection_says_at_github() {
 #[tokio::test(flavor = "multi_thread")]
 async fn who_may_merge_is_what_the_branchs_protection_says_at_gitea_and_forgejo() {
     for flavour in [ForgeKind::Gitea, ForgeKind::Forgejo] {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         assert_eq!(may(&client, &fake).await, [true, true, false]);
         let team = ["dora", "windlass-bot"].map(str::to_owned);
         fake.state()
@@ -141,7 +141,7 @@ fn named(names: &[&str]) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn members_of_a_team_may_merge_at_gitea_and_forgejo_or_it_is_named() {
     for flavour in [ForgeKind::Gitea, ForgeKind::Forgejo] {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         assert_eq!(asked(&client, &fake, "mallory").await, MergeRight::No);
         let many: Vec<String> = (0..60).map(|n| format!("user-{n}")).collect();
         let team = |ours: &[&str]| {
@@ -182,7 +182,7 @@ async fn members_of_a_team_may_merge_at_gitea_and_forgejo_or_it_is_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_team_on_the_whitelist_that_is_not_shown_is_named() {
     for flavour in [ForgeKind::Gitea, ForgeKind::Forgejo] {
-        let (fake, client, _) = with_request(flavour);
+        let (fake, client, _) = with_pull_request(flavour);
         let devs = ("devs".to_owned(), named(&["dora"]));
         fake.state().teams.insert(3, devs);
         fake.state().protection = vec![json!({
@@ -203,7 +203,7 @@ async fn a_team_on_the_whitelist_that_is_not_shown_is_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_rule_of_a_branch_counts_at_github() {
-    let (fake, client, _) = with_request(ForgeKind::GitHub);
+    let (fake, client, _) = with_pull_request(ForgeKind::GitHub);
     let mut rules = vec![json!({ "type": "deletion", "ruleset_id": 1 }); 130];
     fake.state().rules.clone_from(&rules);
     assert_eq!(asked(&client, &fake, "alice").await, MergeRight::Yes);

@@ -1,4 +1,4 @@
-//! Many requests at once, whoever their authors are: one whose preview takes minutes delays no
+//! Many pull requests at once, whoever their authors are: one whose preview takes minutes delays no
 //! other, and the worker's configuration decides which are previewed unasked.
 
 use std::process::Command;
@@ -9,7 +9,7 @@ use windlass_tests::lab::wait_until;
 
 use super::fixture::{APP, ForgeFixture, SOON, component};
 
-/// Requests whose previews never end by themselves.
+/// Pull requests whose previews never end by themselves.
 const ENDLESS: [u64; 3] = [20, 21, 22];
 /// Longer than any wait of the test, and a number that no other process on this machine sleeps for.
 const SLEEP: &str = "sleep 28517";

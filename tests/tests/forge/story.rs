@@ -1,4 +1,4 @@
-//! A request from its opening to its outcome, at each forge.
+//! A pull request from its opening to its outcome, at each forge.
 
 use anyhow::Result;
 use windlass_tests::forge::{ForgeKind, Word};
@@ -31,7 +31,7 @@ fn story(flavour: ForgeKind) -> Result<()> {
     place.has_status(&merged, "success", "rolled out to vps1")?;
     assert!(place.holds("3"));
 
-    // A request that changes no node gets no comment.
+    // A pull request that changes no node gets no comment.
     let head = place.fake.open(14, "alice", &[("README.md", "words\n")]);
     assert_eq!(place.deliver("opened-14", Word::Opened(14)), 202);
     place.has_status(&head, "success", "changes no node")?;
@@ -53,24 +53,24 @@ fn story(flavour: ForgeKind) -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_request_is_previewed_merged_and_told_at_github() -> Result<()> {
+fn a_pull_request_is_previewed_merged_and_told_at_github() -> Result<()> {
     story(ForgeKind::GitHub)
 }
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_request_is_previewed_merged_and_told_at_gitea() -> Result<()> {
+fn a_pull_request_is_previewed_merged_and_told_at_gitea() -> Result<()> {
     story(ForgeKind::Gitea)
 }
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_request_is_previewed_merged_and_told_at_forgejo() -> Result<()> {
+fn a_pull_request_is_previewed_merged_and_told_at_forgejo() -> Result<()> {
     story(ForgeKind::Forgejo)
 }
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_request_is_previewed_merged_and_told_at_gitlab() -> Result<()> {
+fn a_pull_request_is_previewed_merged_and_told_at_gitlab() -> Result<()> {
     story(ForgeKind::GitLab)
 }

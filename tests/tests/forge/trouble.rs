@@ -42,7 +42,7 @@ fn webhooks_that_are_lost_repeated_forged_or_out_of_order_change_nothing() -> Re
     assert_eq!(place.deliver("again", Word::Pushed(12)), 202);
     assert!(place.says(12, "+3")? > comment);
 
-    // The forge is down while the request is merged, and sends no delivery.
+    // The forge is down while the pull request is merged, and sends no delivery.
     place.fake.state().away = true;
     place.fake.merge(12);
     place.until("the worker to notice", |_| {
@@ -108,7 +108,7 @@ fn strangers_get_no_previews_and_give_no_commands() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn a_token_that_expires_holds_up_requests_and_no_roll() -> Result<()> {
+fn a_token_that_expires_holds_up_pull_requests_and_no_roll() -> Result<()> {
     let place = ForgeFixture::make(ForgeKind::GitLab)?;
     let app = component("2", "true");
     let head = place.fake.open(12, "alice", &[(APP, &app)]);
@@ -124,8 +124,8 @@ fn a_token_that_expires_holds_up_requests_and_no_roll() -> Result<()> {
     place.has_status(&head, "success", "changes /etc/app.conf on vps1")?;
     place.says(12, "Merging changes `/etc/app.conf` on vps1")?;
 
-    // Someone deletes the request, and no delivery reports the next one.
-    place.fake.state().requests.remove(&12);
+    // Someone deletes the pull request, and no delivery reports the next one.
+    place.fake.state().pull_requests.remove(&12);
     place.until("the request to be given up", |_| {
         place.log().contains("the pull request was deleted")
     })?;

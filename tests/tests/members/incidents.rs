@@ -339,7 +339,7 @@ fn of_one_node() -> Result<()> {
     cluster.write(TOY_FILE, TOY)?;
     let mut on_call = OnCall::start(&lab, &cluster, "3s")?;
     on_call.rolls_quietly("Add a toy", "No alerts: 1 node")?;
-    on_call.page_shows("<bdi>3</bdi>")?;
+    on_call.web_ui_shows("<bdi>3</bdi>")?;
     let page = on_call.worker.get("/")?;
     assert!(
         !page.contains("openssl"),

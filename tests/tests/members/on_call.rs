@@ -80,11 +80,11 @@ impl<'a> OnCall<'a> {
             notifications,
             browser: Browser::start()?,
         };
-        on_call.page_shows("Waiting for the first push")?;
+        on_call.web_ui_shows("Waiting for the first push")?;
         Ok(on_call)
     }
 
-    pub fn page_shows(&self, words: &str) -> Result<()> {
+    pub fn web_ui_shows(&self, words: &str) -> Result<()> {
         wait_until(PATIENCE, || {
             self.worker.get("/").is_ok_and(|page| page.contains(words))
         })
@@ -115,7 +115,7 @@ impl<'a> OnCall<'a> {
     pub fn rolls_quietly(&mut self, subject: &str, summary: &str) -> Result<()> {
         let (before, start) = (self.worker.log()?.len(), Instant::now());
         self.push(subject, "rolled-out")?;
-        self.page_shows(summary)?;
+        self.web_ui_shows(summary)?;
         let status = self.cluster.says(&["status"])?;
         ensure!(
             status.code == Some(0) && status.out.contains(summary),
@@ -229,7 +229,7 @@ impl<'a> OnCall<'a> {
             .notifications
             .recv_timeout(NOTIFIED_WITHIN)
             .context("no recovery")?;
-        self.page_shows("Nothing needs attention.")?;
+        self.web_ui_shows("Nothing needs attention.")?;
         let status = self.cluster.says(&["status"])?;
         self.is_quiet()?;
         ensure!(

@@ -83,13 +83,13 @@ pub async fn together<Q: EventQueue>(workers: &[Backend<Q>; 2]) -> anyhow::Resul
         .context("an order beside an order")?;
     settle(workers).await?;
     for n in 0..8_u64 {
-        one.publish(&request(&cluster, n)).await?;
+        one.publish(&pull_request(&cluster, n)).await?;
     }
     // Together they receive all of them, each once.
     let mut taken = Vec::new();
     while taken.len() < 8 {
         let (queue, lease) = either(workers, clusters).await?;
-        ensure!(lease.event.kind == EventKind::Request, "{lease:?}");
+        ensure!(lease.event.kind == EventKind::PullRequest, "{lease:?}");
         queue.ack(lease.clone(), &[]).await?;
         taken.push(lease.event.id);
     }
@@ -107,11 +107,11 @@ pub async fn together<Q: EventQueue>(workers: &[Backend<Q>; 2]) -> anyhow::Resul
 async fn lanes<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
     let (one, other) = (cluster("one")?, cluster("other")?);
     let both = [one.clone(), other.clone()];
-    queue.publish(&request(&one, 1)).await?;
+    queue.publish(&pull_request(&one, 1)).await?;
     nothing(queue, &one).await?;
     queue.publish(&event(&one, "roll")).await?;
-    queue.publish(&request(&other, 2)).await?;
-    queue.publish(&request(&one, 3)).await?;
+    queue.publish(&pull_request(&other, 2)).await?;
+    queue.publish(&pull_request(&one, 3)).await?;
     let first = take_shared(queue, &both).await?;
     let roll = take(queue, &one).await?;
     ensure!(roll.event.id == "roll", "{roll:?}");
@@ -144,9 +144,9 @@ async fn orders<Q: EventQueue>(backend: &Backend<Q>) -> anyhow::Result<()> {
     queue.publish(&order(&other, "c")).await?;
     let beside = take_shared(queue, &both).await?;
     ensure!(beside.event.id == "c", "{beside:?}");
-    queue.publish(&request(&one, 1)).await?;
-    let request = take_shared(queue, &both).await?;
-    ensure!(request.event.id == "r1", "{request:?}");
+    queue.publish(&pull_request(&one, 1)).await?;
+    let pull_request = take_shared(queue, &both).await?;
+    ensure!(pull_request.event.id == "r1", "{pull_request:?}");
     queue.ack(first, &[]).await?;
     let second = take_shared(queue, &both).await?;
     ensure!(second.event.id == "b", "{second:?}");
@@ -162,13 +162,13 @@ async fn orders<Q: EventQueue>(backend: &Backend<Q>) -> anyhow::Result<()> {
 async fn shared_events_are_answered<Q: EventQueue>(queue: &Q) -> anyhow::Result<()> {
     let one = cluster("one")?;
     let clusters = std::slice::from_ref(&one);
-    queue.publish(&request(&one, 1)).await?;
+    queue.publish(&pull_request(&one, 1)).await?;
     let lease = take_shared(queue, clusters).await?;
     queue.ack(lease, &[event(&one, "follows")]).await?;
     let lease = take(queue, &one).await?;
     ensure!(lease.event.id == "follows", "{lease:?}");
     queue.ack(lease, &[]).await?;
-    queue.publish(&request(&one, 2)).await?;
+    queue.publish(&pull_request(&one, 2)).await?;
     let lease = take_shared(queue, clusters).await?;
     let wait = Duration::from_secs(1);
     queue.retry(lease, wait, "forge away").await?;
@@ -334,9 +334,9 @@ async fn nothing<Q: EventQueue>(queue: &Q, cluster: &ClusterName) -> anyhow::Res
     quiet(queue.next(cluster)).await
 }
 
-fn request(cluster: &ClusterName, number: u64) -> Event {
+fn pull_request(cluster: &ClusterName, number: u64) -> Event {
     let event = Event::new(
-        EventKind::Request,
+        EventKind::PullRequest,
         "/conformance",
         cluster,
         format!("r{number}"),

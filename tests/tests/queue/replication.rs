@@ -6,8 +6,8 @@ use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
 use windlass_adapters::queue::EventQueue as _;
 use windlass_adapters::store::Store;
+use windlass_adapters::store::pull_requests::PullRequestRecord;
 use windlass_adapters::store::reports::Report;
-use windlass_adapters::store::requests::PullRequestRecord;
 use windlass_engine::outcome::Outcome;
 use windlass_tests::broker::Version;
 
@@ -58,10 +58,10 @@ async fn what_one_worker_learns_all_know() -> Result<()> {
     until_known(&b, &["one"]).await?;
     let mut known = PullRequestRecord::new(12);
     known.held = Some("alice".to_owned());
-    b.remember_request(&cluster(), &known).await?;
+    b.remember_pull_request(&cluster(), &known).await?;
     b.add_report(report("two")).await?;
     until_known(&a, &["two", "one"]).await?;
-    ensure!(a.request(&cluster(), 12).await? == Some(known));
+    ensure!(a.pull_request(&cluster(), 12).await? == Some(known));
 
     // No other worker runs; the broker has the row, and the worker that sent it stops.
     of_b.close().await;
@@ -83,7 +83,7 @@ async fn what_one_worker_learns_all_know() -> Result<()> {
     let c = place.store("c")?;
     let _of_c = place.queue(&url, "c", LONG)?;
     until_known(&c, &["three", "two", "one"]).await?;
-    ensure!(c.request(&cluster(), 12).await?.is_some());
+    ensure!(c.pull_request(&cluster(), 12).await?.is_some());
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! The buttons of one worker's page, where another worker may be the one that acts.
+//! The buttons of one worker's web UI, where another worker may be the one that acts.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;

@@ -1,11 +1,11 @@
-//! An ordinary day: a push to empty machines, a request that adds a site, a site with the wrong
-//! port and its correction, a merge that is held, and requests that change one thing each.
+//! An ordinary day: a push to empty machines, a pull request that adds a site, a site with the
+//! wrong port and its correction, a merge that is held, and requests that change one thing each.
 
 use anyhow::{Result, ensure};
 use windlass_tests::forge::ForgeKind;
 
 use super::fixture::{Day, NAME, site};
-use super::requests;
+use super::pull_requests;
 
 /// What people see of a new site without opening a fold is shorter than this.
 const LONGEST: usize = 700;
@@ -17,8 +17,8 @@ fn an_ordinary_day_at_a_forge() -> Result<()> {
     a_site_is_added(&day)?;
     a_wrong_port_is_corrected(&day)?;
     a_merge_is_held(&day)?;
-    requests::open(&day)?;
-    requests::are_told(&day)?;
+    pull_requests::open(&day)?;
+    pull_requests::are_told(&day)?;
     // Later rolls and merges repeat no notice.
     ensure!(day.notices(2) == 1 && day.notices(4) == 0);
     Ok(())

@@ -71,25 +71,30 @@ impl Day {
         self.outcome(&commit)
     }
 
-    /// A request of alice with this file; returns its head.
-    pub(crate) fn adds(&self, request: u64, (path, text): (String, String)) -> String {
-        self.fake.open(request, "alice", &[(&path, &text)])
+    /// A pull request of alice with this file; returns its head.
+    pub(crate) fn adds(&self, pull_request: u64, (path, text): (String, String)) -> String {
+        self.fake.open(pull_request, "alice", &[(&path, &text)])
     }
 
-    /// A request of alice that replaces a text in a file that nobody has changed today.
-    pub(crate) fn edits(&self, request: u64, path: &str, (from, to): (&str, &str)) -> Result<()> {
+    /// A pull request of alice that replaces a text in a file that nobody has changed today.
+    pub(crate) fn edits(
+        &self,
+        pull_request: u64,
+        path: &str,
+        (from, to): (&str, &str),
+    ) -> Result<()> {
         let old = fs::read_to_string(self.cluster.checkout().join(path))?;
         ensure!(old.contains(from), "{path} lacks {from:?}");
         let new = old.replacen(from, to, 1);
-        self.fake.open(request, "alice", &[(path, &new)]);
+        self.fake.open(pull_request, "alice", &[(path, &new)]);
         Ok(())
     }
 
-    /// A request of alice that removes a file.
-    pub(crate) fn removes(&self, request: u64, path: &str) -> Result<()> {
-        // Git takes a deletion that is in no commit along to the request's branch.
+    /// A pull request of alice that removes a file.
+    pub(crate) fn removes(&self, pull_request: u64, path: &str) -> Result<()> {
+        // Git takes a deletion that is in no commit along to the pull request's branch.
         fs::remove_file(self.fake.work().join(path)).with_context(|| path.to_owned())?;
-        self.fake.open(request, "alice", &[]);
+        self.fake.open(pull_request, "alice", &[]);
         Ok(())
     }
 
@@ -106,19 +111,22 @@ impl Day {
         })
     }
 
-    /// Waits until the request's comment begins with these words, and its commit has this state and a
-    /// status that begins with those.
+    /// Waits until the pull request's comment begins with these words, and its commit has this
+    /// state and a status that begins with those.
     pub(crate) fn tells(
         &self,
-        request: u64,
+        pull_request: u64,
         comment: &str,
         (word, status): (&str, &str),
     ) -> Result<()> {
         let begin = format!("**{comment}");
-        let what = format!("request {request}: {comment:?}, {word}: {status:?}");
+        let what = format!("request {pull_request}: {comment:?}, {word}: {status:?}");
         self.until(&what, |state| {
-            let own = state.previews(request, NAME);
-            let head = state.requests.get(&request).map(|it| it.head.as_str());
+            let own = state.previews(pull_request, NAME);
+            let head = state
+                .pull_requests
+                .get(&pull_request)
+                .map(|it| it.head.as_str());
             let set = head.and_then(|head| state.status(head));
             own.iter().any(|it| it.body.starts_with(&begin))
                 && set.is_some_and(|it| it.state == word && it.description.starts_with(status))
@@ -126,16 +134,16 @@ impl Day {
     }
 
     /// Waits until comment and status say that merging does this, and nothing else.
-    pub(crate) fn tells_that_merging(&self, request: u64, does: &str) -> Result<()> {
+    pub(crate) fn tells_that_merging(&self, pull_request: u64, does: &str) -> Result<()> {
         let status = does.replace('`', "");
         let first = format!("Merging {does}.**");
-        self.tells(request, &first, ("success", &status))
+        self.tells(pull_request, &first, ("success", &status))
     }
 
     /// What people read of our comment without opening a fold.
-    pub(crate) fn above_the_fold(&self, request: u64) -> Result<String> {
+    pub(crate) fn above_the_fold(&self, pull_request: u64) -> Result<String> {
         let state = self.fake.state();
-        let own = state.previews(request, NAME);
+        let own = state.previews(pull_request, NAME);
         ensure!(own.len() == 1, "{own:#?}");
         let body = &own[0].body;
         let end = body.find("<details>").unwrap_or(body.len());
@@ -143,15 +151,15 @@ impl Day {
     }
 
     /// Requires that people read this without opening a fold.
-    pub(crate) fn shows(&self, request: u64, part: &str) -> Result<()> {
-        let shown = self.above_the_fold(request)?;
+    pub(crate) fn shows(&self, pull_request: u64, part: &str) -> Result<()> {
+        let shown = self.above_the_fold(pull_request)?;
         ensure!(shown.contains(part), "{part:?} is not in:\n{shown}");
         Ok(())
     }
 
-    /// How many new comments say on this request what a person must do.
-    pub(crate) fn notices(&self, request: u64) -> usize {
-        self.fake.state().notices(request, NAME).len()
+    /// How many new comments say on this pull request what a person must do.
+    pub(crate) fn notices(&self, pull_request: u64) -> usize {
+        self.fake.state().notices(pull_request, NAME).len()
     }
 
     /// Whether visitors get the site through the first VPS.

@@ -1,5 +1,5 @@
 //! `windlass diff`: what merging one revision into another would change. It begins as the comment
-//! under a request does, and merges and checks as a preview does, but contacts no node.
+//! under a pull request does, and merges and checks as a preview does, but contacts no node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use windlass_model::ids::NodeName;
 use windlass_operations::console::Console as _;
 use windlass_operations::setup::dns_records;
 use windlass_report::preview::{
-    Against, CommentLimits, ForgeKind, Preview, Request, Verdict, built_in, describe_merge,
+    Against, CommentLimits, ForgeKind, Preview, PullRequest, Verdict, built_in, describe_merge,
 };
 use windlass_report::report::alike::NodeAddresses;
 use windlass_report::report::conflict::{self, ConflictDiff};
@@ -119,20 +119,20 @@ fn unused_records(old: &RenderedCommit, new: &RenderedCommit) -> Option<Step> {
     (!unused.is_empty()).then(|| Step::new(text.words(" at your DNS provider.")))
 }
 
-/// The preview that a request with this base would get, as far as the base decides it.
+/// The preview that a pull request with this base would get, as far as the base decides it.
 fn begun(base: &str, old: &PreparedCommit) -> anyhow::Result<Preview> {
     let cluster = match &old.rendered {
         Some(rendered) => rendered.model.cluster.name.clone(),
-        // Only what people type under a request contains it.
+        // Only what people type under a pull request contains it.
         None => "cluster".parse()?,
     };
-    let request = Request {
+    let pull_request = PullRequest {
         number: 0,
         head: String::new(),
         base: old.snapshot.commit.clone(),
         branch: base.to_owned(),
     };
-    let mut preview = Preview::new(cluster, request, Verdict::NoChange);
+    let mut preview = Preview::new(cluster, pull_request, Verdict::NoChange);
     let mut findings = old.findings.iter();
     let error = findings.find(|finding| finding.severity == Severity::Error);
     preview.broken = error.map(|error| error.message.clone());
@@ -225,7 +225,7 @@ fn conflicted(
     if !session.output.annotated(&findings, &verdict)? {
         let layout = session.output.layout();
         session.output.result(&Outcome::Refused { findings }, || {
-            let branch = &preview.request.branch;
+            let branch = &preview.pull_request.branch;
             layout.with_details(&message, &conflict::text(diffs, branch, &layout))
         })?;
     }
@@ -239,7 +239,7 @@ fn refused(
 ) -> anyhow::Result<Exit> {
     preview.broken = None;
     assemble::findings(&mut preview, &new.findings, &new.snapshot);
-    // What a request's author would do is no help here: the errors follow.
+    // What a pull request's author would do is no help here: the errors follow.
     let message = Message {
         steps: Vec::new(),
         ..described(&preview)

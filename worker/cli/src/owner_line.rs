@@ -1,5 +1,5 @@
-//! Leads what a program refuses to the line that the owner wrote, as the comment under a request
-//! does. For that the commit is rendered again without single values.
+//! Leads what a program refuses to the line that the owner wrote, as the comment under a pull
+//! request does. For that the commit is rendered again without single values.
 
 use std::path::PathBuf;
 use std::sync::Arc;

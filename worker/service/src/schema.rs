@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
 use windlass_adapters::queue::{
-    BulkResult, CertificateDue, CertificatesIssued, Event, OperatorRequest, QueueEntry,
-    ReplicationEvent, RequestChanged,
+    BulkResult, CertificateDue, CertificatesIssued, Event, OperatorRequest, PullRequestChanged,
+    QueueEntry, ReplicationEvent,
 };
 use windlass_report::health::drill::{DrillReport, SinglePoint};
 use windlass_report::report::traffic::TrafficSummary;
@@ -50,7 +50,7 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("event-wake.json", schema_of::<WakeRequest>()),
         ("event-woken.json", schema_of::<WakeResult>()),
         ("queued-event.json", schema_of::<QueueEntry>()),
-        ("request-changed.json", schema_of::<RequestChanged>()),
+        ("request-changed.json", schema_of::<PullRequestChanged>()),
         ("told.json", schema_of::<ReplicationEvent>()),
         ("traffic.json", schema_of::<TrafficSummary>()),
         ("worker.json", schema_of::<Config>()),

@@ -174,7 +174,7 @@ fn a_way_that_is_broken_is_a_finding_that_names_the_node() {
     // A worker that starts checks the certificates at once.
     drop(worker);
     let _worker = place.start();
-    place.wait("the page to count the failures", || {
+    place.wait("the web UI to count the failures", || {
         let page = place.get("/clusters/example/certificates");
         page.is_some_and(|page| page.contains(" times, last: "))
     });
@@ -228,7 +228,7 @@ fn a_certificate_from_elsewhere_is_taken_if_it_is_right() {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn the_page_says_where_public_dns_leads_each_site() {
+fn the_web_ui_says_where_public_dns_leads_each_site() {
     let place = CertificatesFixture::new();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     runtime.block_on(place.pebble.lead("mail.example.org", "192.0.2.77"));

@@ -65,7 +65,7 @@ fn press(world: &DaemonFixture, action: &str, more: &str) {
     assert_eq!(status, 303, "{page}");
 }
 
-fn events_of_the_page(world: &DaemonFixture) -> Vec<Value> {
+fn events_of_the_web_ui(world: &DaemonFixture) -> Vec<Value> {
     let events = world.json("/api/v1/events");
     let events = events.as_array().unwrap().iter().map(|it| &it["event"]);
     let events = events.filter(|event| event["source"] == "/page");
@@ -99,14 +99,14 @@ fn only_who_signed_in_or_is_named_by_the_proxy_presses_buttons() {
     assert_eq!(curl(&world, &look, &foreign).0, 403);
     assert_eq!(post(&world, "/sign-out", "").0, 303);
     assert!(to_the_form(post(&world, &look, &form)));
-    assert_eq!(events_of_the_page(&world), [] as [Value; 0]);
+    assert_eq!(events_of_the_web_ui(&world), [] as [Value; 0]);
 
     sign_in(&world);
     for _twice in 0..2 {
         let (status, to) = post(&world, &look, &form);
         assert!(status == 303 && to.ends_with("/clusters/example"), "{to}");
     }
-    assert_eq!(events_of_the_page(&world), [json!("windlass.sweep.v1")]);
+    assert_eq!(events_of_the_web_ui(&world), [json!("windlass.sweep.v1")]);
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn a_yes_counts_only_for_what_was_shown() {
     let (status, page) = post(&world, &retry, &stale);
     assert!(status == 409 && page.contains("&lt;b&gt;second"), "{page}");
     assert!(!page.contains("<b>second"), "{page}");
-    assert_eq!(events_of_the_page(&world).len(), 1);
+    assert_eq!(events_of_the_web_ui(&world).len(), 1);
     press(&world, "retry", "");
     wait("the retry", || {
         world.json("/api/v1/rolls")[0]["trigger"] == "asked"
@@ -200,8 +200,8 @@ async fn dead_events_are_replayed_or_forgotten() {
 }
 
 #[tokio::test]
-async fn waiting_lists_the_open_requests_with_their_verdicts_as_text() {
-    use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
+async fn waiting_lists_the_open_pull_requests_with_their_verdicts_as_text() {
+    use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 
     let world = world();
     fs::create_dir(world.path("state")).unwrap();
@@ -209,14 +209,17 @@ async fn waiting_lists_the_open_requests_with_their_verdicts_as_text() {
     let status = json!({ "state": "failure", "description": "<b>would be refused", "context": "" });
     let status = serde_json::from_value(status).unwrap();
     for (number, stage, status) in [
-        (16, RequestPhase::Open, Some((String::new(), status))),
-        (17, RequestPhase::Open, None),
-        (18, RequestPhase::Over, None),
+        (16, PullRequestPhase::Open, Some((String::new(), status))),
+        (17, PullRequestPhase::Open, None),
+        (18, PullRequestPhase::Over, None),
     ] {
-        let mut request = PullRequestRecord::new(number);
-        (request.stage, request.status) = (stage, status);
+        let mut pull_request = PullRequestRecord::new(number);
+        (pull_request.stage, pull_request.status) = (stage, status);
         let cluster = "example".parse().unwrap();
-        store.remember_request(&cluster, &request).await.unwrap();
+        store
+            .remember_pull_request(&cluster, &pull_request)
+            .await
+            .unwrap();
     }
     let _worker = world.start();
     let (_, page) = curl(&world, "/clusters/example/waiting", &[]);

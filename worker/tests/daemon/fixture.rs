@@ -140,7 +140,7 @@ clusters:
         self.get_from("worker", path)
     }
 
-    /// Without a token the page answers only under this name.
+    /// Without a token the web UI answers only under this name.
     pub(super) fn start_page(&self) -> String {
         self.get_from("localhost", "/").unwrap().1
     }

@@ -1,4 +1,4 @@
-//! What a request says first of paths and guards.
+//! What a pull request says first of paths and guards.
 
 use windlass_engine::effects::{Surface, between};
 use windlass_model::model;

@@ -1,5 +1,5 @@
-//! The starter repository at a local path, requests against it, and nodes that hold what its first
-//! commit renders to. The nodes can be read, but not written to.
+//! The starter repository at a local path, pull requests against it, and nodes that hold what its
+//! first commit renders to. The nodes can be read, but not written to.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
@@ -26,7 +26,7 @@ use windlass_model::release::{Bundle, Release};
 use windlass_report::preview::{CommentLimits, ForgeKind, Preview, describe_merge};
 use windlass_service::pipeline::prepare::{self, PipelineCache};
 use windlass_service::preview::read_only_fleet::ReadOnlyFleet;
-use windlass_service::preview::runner::PreviewRequest;
+use windlass_service::preview::runner::PullRequestToPreview;
 use windlass_service::preview::sandbox_parent::SandboxedRenderer;
 use windlass_service::preview::setup::PreviewRunner;
 use windlass_service::preview::slots::Superseded;
@@ -205,15 +205,19 @@ impl SandboxFixture {
         self.write(path, &old.replacen(from, to, 1));
     }
 
-    /// A request with these changes, based on `main`.
-    pub(crate) fn request(&self, number: u64, change: impl FnOnce(&Self)) -> PreviewRequest {
+    /// A pull request with these changes, based on `main`.
+    pub(crate) fn pull_request(
+        &self,
+        number: u64,
+        change: impl FnOnce(&Self),
+    ) -> PullRequestToPreview {
         self.git(&["checkout", "--quiet", "-B", "request", "main"]);
         change(self);
         let head = self.commit("Change");
         let reference = format!("refs/pull/{number}/head");
         self.git(&["update-ref", &reference, &head]);
         self.git(&["checkout", "--quiet", "main"]);
-        PreviewRequest {
+        PullRequestToPreview {
             number,
             reference,
             head,
@@ -222,13 +226,13 @@ impl SandboxFixture {
         }
     }
 
-    pub(crate) async fn look(&self, asked: &PreviewRequest) -> Preview {
+    pub(crate) async fn look(&self, asked: &PullRequestToPreview) -> Preview {
         self.try_look(asked).await.unwrap()
     }
 
     /// The same with the runtime's clock fifty times slower, so that a budget of seconds is enough
     /// for a debug build on a busy machine. A clock that stood still would end no polling loop.
-    pub(crate) async fn look_unhurried(&self, asked: &PreviewRequest) -> Preview {
+    pub(crate) async fn look_unhurried(&self, asked: &PullRequestToPreview) -> Preview {
         let (tick, mut ticks) = tokio::sync::mpsc::channel(1);
         tokio::time::pause();
         // While a blocking task runs, the paused clock does not jump to the next timer.
@@ -249,7 +253,10 @@ impl SandboxFixture {
         preview
     }
 
-    pub(crate) async fn try_look(&self, asked: &PreviewRequest) -> Result<Preview, Superseded> {
+    pub(crate) async fn try_look(
+        &self,
+        asked: &PullRequestToPreview,
+    ) -> Result<Preview, Superseded> {
         self.previews
             .preview(asked, &CancellationToken::new())
             .await

@@ -32,7 +32,7 @@ fn text(world: &SandboxFixture) {
 #[tokio::test]
 async fn a_branch_behind_its_base_is_merged_before_it_is_judged() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, text);
+    let asked = world.pull_request(1, text);
     let maintenance = "maintenance_text: We are working on it.";
     world.edit("cluster.yaml", maintenance, "maintenance_text: Wait.");
     world.commit("Meanwhile");
@@ -71,7 +71,7 @@ async fn conflicts_and_limits_are_seen_before_anything_is_pushed() {
     world.edit(zone, "records:\n", &format!("records:\n{many}"));
     world.commit("Many records");
     world.roll();
-    let asked = world.request(1, |world| world.edit(zone, &many, ""));
+    let asked = world.pull_request(1, |world| world.edit(zone, &many, ""));
     let preview = world.look(&asked).await;
     assert!(
         preview
@@ -82,7 +82,7 @@ async fn conflicts_and_limits_are_seen_before_anything_is_pushed() {
     );
     assert_eq!(verdict(&world), (Some(1), first_sentence(&preview)));
 
-    let asked = world.request(2, |world| world.write("sites/www.yaml", "mine\n"));
+    let asked = world.pull_request(2, |world| world.write("sites/www.yaml", "mine\n"));
     world.edit("sites/www.yaml", "This page", "That page");
     world.commit("Meanwhile");
     let headline = first_sentence(&world.look(&asked).await);
@@ -90,9 +90,9 @@ async fn conflicts_and_limits_are_seen_before_anything_is_pushed() {
 }
 
 #[tokio::test]
-async fn the_verdict_of_a_branch_is_that_of_its_request() {
+async fn the_verdict_of_a_branch_is_that_of_its_pull_request() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         world.edit("sites/www.yaml", "This page will be", "We will be");
     });
     let headline = first_sentence(&world.look(&asked).await);
@@ -108,7 +108,7 @@ async fn the_verdict_of_a_branch_is_that_of_its_request() {
         "{text}"
     );
 
-    let asked = world.request(2, |world| {
+    let asked = world.pull_request(2, |world| {
         let path = "components/haproxy/haproxy.cfg.tera";
         world.edit(path, "timeout connect", "timeout conect");
     });
@@ -134,11 +134,11 @@ async fn the_verdict_of_a_branch_is_that_of_its_request() {
     assert_eq!(code, Some(2));
 }
 
-/// Who checks in a checkout is told the same as in the request.
+/// Who checks in a checkout is told the same as in the pull request.
 #[tokio::test]
 async fn a_value_that_haproxy_rejects_is_named_with_its_line() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         // Without its type the value reaches HAProxy as it is written.
         let haproxy = "components/haproxy/component.yaml";
         world.edit(haproxy, "\n  timeout: {", "\n  # timeout: {");

@@ -1,5 +1,5 @@
-//! One stranger's request that tries everything, pushed three times: mistakes in its files prevent
-//! rendering its templates, and mistakes in those prevent running its programs.
+//! One stranger's pull request that tries everything, pushed three times: mistakes in its files
+//! prevent rendering its templates, and mistakes in those prevent running its programs.
 
 use std::fs;
 use std::net::TcpListener;
@@ -78,7 +78,7 @@ async fn files_out_of_the_tree_and_names_that_shout_are_told_and_do_nothing() {
     let world = SandboxFixture::new();
     let outside = world.dir.path().join("outside.yaml");
     fs::write(&outside, format!("hosts: [{MARK}]\n")).unwrap();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         symlink(&outside, world.origin().join("sites/linked.yaml")).unwrap();
         symlink("/etc/shadow", world.origin().join("sites/shadow.yaml")).unwrap();
         world.write("sites/@everyone ```\n\n# loud.yaml", "hosts: 1\n");
@@ -94,7 +94,7 @@ async fn files_out_of_the_tree_and_names_that_shout_are_told_and_do_nothing() {
 #[tokio::test]
 async fn templates_without_end_are_ended() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         let turn = "{% for a in range(end=90000) %}";
         let endless = format!("{}{}", turn.repeat(3), "{% endfor %}".repeat(3));
         world.edit(
@@ -108,7 +108,7 @@ async fn templates_without_end_are_ended() {
     assert_eq!(preview.findings[0].finding.code.as_str(), "WL218");
     assert!(checked_comment(&preview).contains("10 s of processor time"));
 
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         let doubling = "{% set text = \"0123456789\" %}".to_owned()
             + &"{% set text = text ~ text %}".repeat(40);
         world.edit(
@@ -131,7 +131,7 @@ async fn programs_see_nothing_of_the_worker_and_meet_limits() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let port = listener.local_addr().unwrap().port();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         world.write(
             "components/evil/component.yaml",
             &evil(world.dir.path(), port),

@@ -1,4 +1,4 @@
-//! What the preview of a well-meant request reports.
+//! What the preview of a well-meant pull request reports.
 
 use std::path::PathBuf;
 
@@ -28,7 +28,7 @@ fn text(world: &SandboxFixture) {
 #[tokio::test]
 async fn a_change_is_planned_against_what_the_nodes_hold_and_merging_rolls_that_bundle() {
     let world = SandboxFixture::new();
-    let asked = world.request(12, text);
+    let asked = world.pull_request(12, text);
     let preview = world.look(&asked).await;
     assert!(
         matches!(preview.verdict, Verdict::WouldChange { .. }),
@@ -55,12 +55,12 @@ async fn a_change_is_planned_against_what_the_nodes_hold_and_merging_rolls_that_
 #[tokio::test]
 async fn what_nodes_hold_otherwise_than_the_base_is_read_from_them_and_nothing_else() {
     let world = SandboxFixture::new();
-    world.look(&world.request(1, text)).await;
+    world.look(&world.pull_request(1, text)).await;
     assert!(world.nodes.read.lock().unwrap().is_empty());
 
     world.edit(SITE, "This page will be", "Soon this page will be");
     world.commit("Merged, and not rolled yet");
-    let asked = world.request(2, |world| world.edit(SITE, "Soon this", "Now this"));
+    let asked = world.pull_request(2, |world| world.edit(SITE, "Soon this", "Now this"));
     let preview = world.look(&asked).await;
     let diff = preview.diffs[0].file.diff.clone().unwrap();
     assert!(
@@ -81,7 +81,7 @@ async fn a_secret_that_is_replaced_is_told_with_fingerprints_and_no_value() {
     let world = SandboxFixture::new();
     std::fs::write(world.dir.path().join("secrets/other_key"), OTHER).unwrap();
     let component = "components/bind-secondary/component.yaml";
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         world.edit(component, "{ name: xfer_key,", "{ name: other_key,");
         world.edit(component, "secrets.xfer_key", "secrets.other_key");
     });
@@ -102,17 +102,17 @@ async fn a_secret_that_is_replaced_is_told_with_fingerprints_and_no_value() {
 }
 
 #[tokio::test]
-async fn what_changes_nothing_a_conflict_and_a_broken_request_are_told_as_such() {
+async fn what_changes_nothing_a_conflict_and_a_broken_pull_request_are_told_as_such() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, |world| world.write("README.md", "Read me.\n"));
+    let asked = world.pull_request(1, |world| world.write("README.md", "Read me.\n"));
     assert_eq!(world.look(&asked).await.verdict, Verdict::NoChange);
 
-    let asked = world.request(2, |world| world.edit(SITE, "hosts:", "hostz:"));
+    let asked = world.pull_request(2, |world| world.edit(SITE, "hosts:", "hostz:"));
     let refused = world.look(&asked).await;
     assert_eq!(refused.verdict, Verdict::Refused, "{refused:#?}");
     assert!(refused.findings[0].text.contains("hostz"), "{refused:#?}");
 
-    let asked = world.request(3, |world| {
+    let asked = world.pull_request(3, |world| {
         let path = "components/haproxy/haproxy.cfg.tera";
         world.edit(path, "timeout connect", "timeout conect");
     });
@@ -124,7 +124,7 @@ async fn what_changes_nothing_a_conflict_and_a_broken_request_are_told_as_such()
         "{refused:#?}"
     );
 
-    let asked = world.request(4, |world| world.write(SITE, "mine\n"));
+    let asked = world.pull_request(4, |world| world.write(SITE, "mine\n"));
     world.write(SITE, "theirs\n");
     world.commit("Meanwhile");
     let conflicted = world.look(&asked).await;
@@ -136,7 +136,7 @@ async fn what_changes_nothing_a_conflict_and_a_broken_request_are_told_as_such()
 #[tokio::test]
 async fn a_value_that_haproxy_rejects_is_named_with_its_line() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         // Without its type the value reaches HAProxy as it is written.
         let haproxy = "components/haproxy/component.yaml";
         world.edit(haproxy, "\n  timeout: {", "\n  # timeout: {");
@@ -155,7 +155,7 @@ async fn a_value_that_haproxy_rejects_is_named_with_its_line() {
 async fn nodes_that_are_away_are_named_and_the_difference_to_the_base_is_shown() {
     let world = SandboxFixture::new();
     world.nodes.away.lock().unwrap().insert("vps1".to_owned());
-    let preview = world.look(&world.request(1, text)).await;
+    let preview = world.look(&world.pull_request(1, text)).await;
     assert_eq!(preview.against, Against::Base);
     assert_eq!(paths(&preview), ["/etc/haproxy/errors/site-www.html"]);
     let skipped = preview.roll.unwrap().skipped;
@@ -168,11 +168,11 @@ async fn nodes_that_are_away_are_named_and_the_difference_to_the_base_is_shown()
 #[tokio::test]
 async fn a_new_site_is_told_where_nothing_listens_on_its_port() {
     let world = SandboxFixture::new();
-    world.look(&world.request(1, text)).await;
+    world.look(&world.pull_request(1, text)).await;
     assert!(world.nodes.asked.lock().unwrap().is_empty(), "no new site");
 
     let site = "hosts: [blog.example.org]\non: { role: web }\nport: 8082\n";
-    let mut asked = world.request(2, |world| world.write("sites/blog.yaml", site));
+    let mut asked = world.pull_request(2, |world| world.write("sites/blog.yaml", site));
     // One cannot be reached, and one does not answer this question.
     world.nodes.away.lock().unwrap().insert("vps2".to_owned());
     world.nodes.silent.lock().unwrap().insert("vps3".to_owned());
@@ -197,7 +197,7 @@ async fn a_new_site_is_told_where_nothing_listens_on_its_port() {
 #[tokio::test]
 async fn a_newer_look_ends_the_older_and_others_go_on() {
     let world = SandboxFixture::new();
-    let (one, two) = (world.request(1, text), world.request(2, text));
+    let (one, two) = (world.pull_request(1, text), world.pull_request(2, text));
     let stop = CancellationToken::new();
     let (older, newer, other) = tokio::join!(
         world.previews.preview(&one, &stop),
@@ -222,7 +222,7 @@ async fn without_a_sandbox_nothing_is_run_and_the_verdict_says_so() {
     let sandbox = Sandbox::default().entered_by("bwrap-that-is-not-there");
     let stranger = SandboxedRenderer::with(PathBuf::from("/bin/false"), sandbox);
     let previews = with(world.dir.path(), world.nodes.clone(), stranger);
-    let asked = world.request(1, text);
+    let asked = world.pull_request(1, text);
     let preview = previews
         .preview(&asked, &CancellationToken::new())
         .await
@@ -243,7 +243,7 @@ async fn a_preview_is_kept_and_names_its_page() {
     let address = Some("https://windlass.example.org".to_owned());
     let previews = with(world.dir.path(), world.nodes.clone(), stranger);
     let previews = previews.with_pages(store.clone(), address);
-    let asked = world.request(1, text);
+    let asked = world.pull_request(1, text);
     let preview = previews
         .preview(&asked, &CancellationToken::new())
         .await
@@ -258,7 +258,7 @@ async fn a_preview_is_kept_and_names_its_page() {
 #[tokio::test]
 async fn a_remote_that_is_away_is_a_failure_that_says_so() {
     let world = SandboxFixture::new();
-    let mut asked = world.request(1, text);
+    let mut asked = world.pull_request(1, text);
     asked.reference = "refs/pull/99/head".to_owned();
     let preview = world.look(&asked).await;
     assert!(
@@ -270,23 +270,23 @@ async fn a_remote_that_is_away_is_a_failure_that_says_so() {
 #[tokio::test]
 async fn a_head_that_nobody_asked_about_is_not_looked_at() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, text);
+    let asked = world.pull_request(1, text);
     // The reference has moved.
-    world.request(1, |world| {
+    world.pull_request(1, |world| {
         world.edit(SITE, "This page will be", "Everyone will be")
     });
     let preview = world.look(&asked).await;
     let why = "it was just updated by a push".to_owned();
     assert_eq!(preview.verdict, Verdict::Failed { why });
-    assert!(preview.findings.is_empty() && preview.request.head.is_empty());
+    assert!(preview.findings.is_empty() && preview.pull_request.head.is_empty());
 }
 
 #[tokio::test]
-async fn a_file_that_another_request_changed_is_no_reason() {
+async fn a_file_that_another_pull_request_changed_is_no_reason() {
     let world = SandboxFixture::new();
     world.edit("cluster.yaml", "name:", "# Words.\nname:");
     world.commit("Changes no node");
-    let preview = world.look(&world.request(1, text)).await;
+    let preview = world.look(&world.pull_request(1, text)).await;
     let turns = preview.roll.unwrap().turns;
     for turn in turns {
         assert_eq!(turn.because, ["sites/www.yaml changed"]);
@@ -309,7 +309,7 @@ async fn a_comment_names_the_volume_that_a_service_leaves() {
     world.write(FILE, compose);
     world.commit("Add the wiki");
     world.roll();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         world.write(FILE, &compose.replace("pages", "texts"))
     });
     let preview = world.look_unhurried(&asked).await;
@@ -346,7 +346,7 @@ async fn a_moved_pin_is_folded_and_reviewed_with_its_commands() {
     );
     world.commit("Pin 0.4.0");
     world.roll();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         run(r#""$0" component update"#);
         text(world);
     });
@@ -366,7 +366,7 @@ async fn a_moved_pin_is_folded_and_reviewed_with_its_commands() {
         Some(world.bundle("request").reviewable())
     );
 
-    let asked = world.request(2, |world| {
+    let asked = world.pull_request(2, |world| {
         world.edit("cluster.yaml", "release: 0.4.0", "release: 99.0.0")
     });
     let preview = world.look(&asked).await;

@@ -1,5 +1,5 @@
 //! What no file's difference shows: commands that change, and a branch that is broken without the
-//! request.
+//! pull request.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -29,7 +29,7 @@ fn diff(world: &SandboxFixture) -> String {
 async fn a_command_that_changes_is_shown_and_is_part_of_what_is_reviewed() {
     let world = SandboxFixture::new();
     let before = world.bundle("main");
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         world.edit(RELOAD, "for port in", &format!("{LINE}for port in"));
     });
     let preview = world.look(&asked).await;
@@ -77,7 +77,7 @@ async fn what_repairs_a_broken_branch_gets_its_preview() {
         let good = world.git(&["rev-parse", "main"]);
         breaks(&world);
         world.commit("Broken");
-        let asked = world.request(1, |world| {
+        let asked = world.pull_request(1, |world| {
             world.git(&["revert", "--no-edit", "--no-commit", "main"]);
             world.edit("sites/www.yaml", "This page will be", "We will be");
         });
@@ -106,13 +106,13 @@ async fn what_repairs_a_broken_branch_gets_its_preview() {
 }
 
 #[tokio::test]
-async fn a_request_is_not_blamed_for_a_branch_that_cannot_be_rolled() {
+async fn a_pull_request_is_not_blamed_for_a_branch_that_cannot_be_rolled() {
     let world = SandboxFixture::new();
     let path = "components/haproxy/haproxy.cfg.tera";
     world.edit(path, "\ndefaults\n", "\ndefaults\n    nonsense yes\n");
     world.commit("Nonsense");
     let site = "hosts: [blog.example.org]\non: { role: web }\nport: 8082\n";
-    let asked = world.request(1, |world| world.write("sites/blog.yaml", site));
+    let asked = world.pull_request(1, |world| world.write("sites/blog.yaml", site));
     let preview = world.look(&asked).await;
     assert!(!preview.has_errors(), "{preview:#?}");
     assert_eq!(status(&preview).state, CommitState::Success);
@@ -122,26 +122,26 @@ async fn a_request_is_not_blamed_for_a_branch_that_cannot_be_rolled() {
         "{text}"
     );
 
-    // A request's own mistake is its own, and a request that repairs the branch is reported like
-    // any other.
-    let asked = world.request(2, |world| {
+    // A pull request's own mistake is its own, and a request that repairs the branch is reported
+    // like any other.
+    let asked = world.pull_request(2, |world| {
         world.edit(path, "nonsense yes", "nonsense yes\n    rubbish yes");
     });
     let preview = world.look(&asked).await;
     assert!(preview.has_errors() && preview.blocked.is_some());
     let mut messages = preview.findings.iter().map(|it| &it.finding.message);
     assert!(!messages.any(|it| it.contains("nonsense")), "{preview:#?}");
-    let asked = world.request(3, |world| world.edit(path, "    nonsense yes\n", ""));
+    let asked = world.pull_request(3, |world| world.edit(path, "    nonsense yes\n", ""));
     let preview = world.look(&asked).await;
     assert!(!preview.has_errors() && preview.blocked.is_none());
 }
 
 #[tokio::test]
-async fn the_workers_own_files_are_no_matter_of_a_request() {
+async fn the_workers_own_files_are_no_matter_of_a_pull_request() {
     let world = SandboxFixture::new();
     let key = world.dir.path().join("secrets/xfer_key");
     std::fs::set_permissions(&key, Permissions::from_mode(0o644)).unwrap();
-    let asked = world.request(1, |world| world.write("README.md", "Words.\n"));
+    let asked = world.pull_request(1, |world| world.write("README.md", "Words.\n"));
     let preview = world.look(&asked).await;
     assert_eq!(preview.findings, [], "{preview:#?}");
 }
@@ -152,7 +152,7 @@ async fn effects_include_what_the_branch_has_not_rolled_out() {
     let record = "records:\n  - { name: t4, type: A, value: 192.0.2.4 }\n";
     world.edit("zones/example.org.yaml", "records:\n", record);
     world.commit("Merged, and not rolled out");
-    let asked = world.request(1, |world| world.write("README.md", "Words.\n"));
+    let asked = world.pull_request(1, |world| world.write("README.md", "Words.\n"));
     let text = comment(
         &world.look(&asked).await,
         &CommentLimits::for_forge(ForgeKind::GitHub),
@@ -163,7 +163,7 @@ async fn effects_include_what_the_branch_has_not_rolled_out() {
         "{text}"
     );
 
-    let asked = world.request(2, |world| {
+    let asked = world.pull_request(2, |world| {
         world.edit("zones/example.org.yaml", record, "records:\n")
     });
     let preview = world.look(&asked).await;
@@ -180,7 +180,7 @@ async fn a_node_that_loses_the_firewall_opens_its_ports() {
     world.git(&["rm", "--quiet", "components/*/tests/*"]);
     world.commit("Open a port");
     world.roll();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         world.edit(path, "\non: all", "\non: { role: edge }")
     });
     let expected = "Merging removes the firewall and opens all ports to everyone, on homelab.";
@@ -191,7 +191,7 @@ async fn a_node_that_loses_the_firewall_opens_its_ports() {
 #[tokio::test]
 async fn no_failure_is_predicted_for_an_application_that_the_roll_starts() {
     let world = SandboxFixture::new();
-    let asked = world.request(1, |world| {
+    let asked = world.pull_request(1, |world| {
         world.write("sites/blog.yaml", "hosts: [blog.example.org]\non: { role: web }\nport: 8082\n");
         let app = "name: blog\ndescription: A blog.\non: { role: web }\nfiles: [{ path: /etc/blog.conf, content: 'listen :8082' }]\napply: [{ restart: blog }]\n";
         world.write("components/blog/component.yaml", app);

@@ -12,8 +12,9 @@ use super::github::GitHub;
 use super::gitlab::GitLab;
 use super::http::{Http, TokenHeader};
 use crate::ports::forge::{
-    Account, Comment, ForgeError, ForgeKind, ForgeReader, ForgeRequest, ForgeResult, ForgeSetup,
-    ForgeWriter, ListedRequest, MergeRight, TestDelivery, TokenCheck, TokenScopes, Webhook,
+    Account, Comment, ForgeError, ForgeKind, ForgePullRequest, ForgeReader, ForgeResult,
+    ForgeSetup, ForgeWriter, ListedPullRequest, MergeRight, TestDelivery, TokenCheck, TokenScopes,
+    Webhook,
 };
 
 /// A project's address at its forge, and the token for it.
@@ -113,8 +114,8 @@ impl ForgeClient {
         }
     }
 
-    /// Copies each queued request's status of this context to its commit in the merge queue. Only
-    /// GitHub needs that.
+    /// Copies each queued pull request's status of this context to its commit in the merge queue.
+    /// Only GitHub needs that.
     pub async fn update_merge_queue(&self, branch: &str, context: &str) -> Result<(), ForgeError> {
         match self.github() {
             Some(github) => github.update_merge_queue(branch, context).await,
@@ -138,16 +139,19 @@ impl ForgeReader for ForgeClient {
         ask!(self.whoami())
     }
 
-    async fn open_requests(&self, branch: &str) -> Result<Vec<ListedRequest>, ForgeError> {
-        ask!(self.open_requests(branch))
+    async fn open_pull_requests(&self, branch: &str) -> Result<Vec<ListedPullRequest>, ForgeError> {
+        ask!(self.open_pull_requests(branch))
     }
 
-    async fn merged_requests(&self, branch: &str) -> Result<Vec<ForgeRequest>, ForgeError> {
-        ask!(self.merged_requests(branch))
+    async fn merged_pull_requests(
+        &self,
+        branch: &str,
+    ) -> Result<Vec<ForgePullRequest>, ForgeError> {
+        ask!(self.merged_pull_requests(branch))
     }
 
-    async fn request(&self, number: u64) -> ForgeResult<ForgeRequest> {
-        ask!(self.request(number))
+    async fn pull_request(&self, number: u64) -> ForgeResult<ForgePullRequest> {
+        ask!(self.pull_request(number))
     }
 
     async fn may_merge(&self, account: &Account, branch: &str) -> Result<MergeRight, ForgeError> {
@@ -158,12 +162,12 @@ impl ForgeReader for ForgeClient {
         Ok(may)
     }
 
-    async fn comments(&self, request: u64) -> Result<Vec<Comment>, ForgeError> {
-        ask!(self.comments(request))
+    async fn comments(&self, pull_request: u64) -> Result<Vec<Comment>, ForgeError> {
+        ask!(self.comments(pull_request))
     }
 
-    async fn comment(&self, request: u64, id: u64) -> ForgeResult<Comment> {
-        ask!(self.comment(request, id))
+    async fn comment(&self, pull_request: u64, id: u64) -> ForgeResult<Comment> {
+        ask!(self.comment(pull_request, id))
     }
 
     async fn hooks(&self) -> Result<Vec<Webhook>, ForgeError> {
@@ -176,16 +180,16 @@ impl ForgeReader for ForgeClient {
 }
 
 impl ForgeWriter for ForgeClient {
-    async fn write_comment(&self, request: u64, text: &str) -> Result<u64, ForgeError> {
-        ask!(self.write_comment(request, text))
+    async fn write_comment(&self, pull_request: u64, text: &str) -> Result<u64, ForgeError> {
+        ask!(self.write_comment(pull_request, text))
     }
 
-    async fn edit_comment(&self, request: u64, id: u64, text: &str) -> ForgeResult<()> {
-        ask!(self.edit_comment(request, id, text))
+    async fn edit_comment(&self, pull_request: u64, id: u64, text: &str) -> ForgeResult<()> {
+        ask!(self.edit_comment(pull_request, id, text))
     }
 
-    async fn delete_comment(&self, request: u64, id: u64) -> ForgeResult<()> {
-        ask!(self.delete_comment(request, id))
+    async fn delete_comment(&self, pull_request: u64, id: u64) -> ForgeResult<()> {
+        ask!(self.delete_comment(pull_request, id))
     }
 
     async fn set_status(
@@ -217,7 +221,7 @@ impl ForgeSetup for ForgeClient {
     }
 }
 
-/// Logs each reason once, because permissions are read for every request and every command.
+/// Logs each reason once, because permissions are read for every pull request and every command.
 fn log_once(why: &str) {
     static LOGGED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     let mut logged = LOGGED.lock();

@@ -8,9 +8,9 @@ use windlass_report::preview::{CommitState, CommitStatus};
 use super::http::Http;
 use super::json::{User, account, all, known, plain, read, unseen};
 use crate::ports::forge::{
-    Account, Comment, ForgeError, ForgeKind, ForgeReader, ForgeRequest, ForgeResult, ForgeSetup,
-    ForgeWriter, ListedRequest, MergeRight, RequestState, TestDelivery, TokenCheck, TokenScopes,
-    Webhook,
+    Account, Comment, ForgeError, ForgeKind, ForgePullRequest, ForgeReader, ForgeResult,
+    ForgeSetup, ForgeWriter, ListedPullRequest, MergeRight, PullRequestState, TestDelivery,
+    TokenCheck, TokenScopes, Webhook,
 };
 
 #[derive(Debug, Clone)]
@@ -83,8 +83,8 @@ impl GitHub {
         found.ok_or_else(|| unseen(&self.project))
     }
 
-    /// Before the first push, Forgejo answers for requests as if the repository were not visible.
-    /// The repository itself tells whether it is only empty.
+    /// Before the first push, Forgejo answers for pull requests as if the repository were not
+    /// visible. The repository itself tells whether it is only empty.
     async fn or_none(&self, pulls: Option<Vec<Value>>) -> Result<Vec<Value>, ForgeError> {
         if let Some(pulls) = pulls {
             return Ok(pulls);
@@ -95,13 +95,15 @@ impl GitHub {
     }
 }
 
-impl From<Pull> for ForgeRequest {
+impl From<Pull> for ForgePullRequest {
     fn from(pull: Pull) -> Self {
         let merged = pull.merged.unwrap_or_else(|| pull.merged_at.is_some());
         let stage = match pull.state.as_str() {
-            _ if merged => RequestState::Merged(pull.merge_commit_sha.filter(|it| !it.is_empty())),
-            "closed" => RequestState::Closed,
-            _ => RequestState::Open,
+            _ if merged => {
+                PullRequestState::Merged(pull.merge_commit_sha.filter(|it| !it.is_empty()))
+            }
+            "closed" => PullRequestState::Closed,
+            _ => PullRequestState::Open,
         };
         let repositories = (
             pull.head.repo.map(|it| it.id),
@@ -124,13 +126,14 @@ impl ForgeReader for GitHub {
         self.http.whoami().await
     }
 
-    async fn open_requests(&self, branch: &str) -> Result<Vec<ListedRequest>, ForgeError> {
-        // Gitea cannot filter by base branch, so requests against other branches are left out here.
+    async fn open_pull_requests(&self, branch: &str) -> Result<Vec<ListedPullRequest>, ForgeError> {
+        // Gitea cannot filter by base branch, so pull requests against other branches are left out
+        // here.
         let path = self.at(&format!("pulls?state=open&{}", self.pages()));
         let pulls = self.or_none(self.http.list(&path).await?).await?;
         let pulls = all::<Pull>(pulls)?.into_iter();
         let ours = pulls.filter(|pull| pull.base.r#ref == branch);
-        let listed = ours.map(|pull| ListedRequest {
+        let listed = ours.map(|pull| ListedPullRequest {
             number: pull.number,
             head: pull.head.sha,
             updated: pull.updated_at,
@@ -138,7 +141,10 @@ impl ForgeReader for GitHub {
         Ok(listed.collect())
     }
 
-    async fn merged_requests(&self, branch: &str) -> Result<Vec<ForgeRequest>, ForgeError> {
+    async fn merged_pull_requests(
+        &self,
+        branch: &str,
+    ) -> Result<Vec<ForgePullRequest>, ForgeError> {
         let order = match self.kind {
             ForgeKind::GitHub => "sort=updated&direction=desc",
             _ => "sort=recentupdate",
@@ -147,28 +153,28 @@ impl ForgeReader for GitHub {
         let pulls = self.or_none(self.http.page(&path).await?).await?;
         let pulls = all::<Pull>(pulls)?;
         let ours = pulls.into_iter().filter(|pull| pull.base.r#ref == branch);
-        let ours = ours.map(ForgeRequest::from);
+        let ours = ours.map(ForgePullRequest::from);
         Ok(ours
-            .filter(|it| matches!(it.stage, RequestState::Merged(_)))
+            .filter(|it| matches!(it.stage, PullRequestState::Merged(_)))
             .collect())
     }
 
-    async fn request(&self, number: u64) -> ForgeResult<ForgeRequest> {
+    async fn pull_request(&self, number: u64) -> ForgeResult<ForgePullRequest> {
         let answer = self.http.get(&self.at(&format!("pulls/{number}"))).await?;
         let pull = answer.map(|answer| read::<Pull>(answer.body)).transpose()?;
-        Ok(pull.map(ForgeRequest::from))
+        Ok(pull.map(ForgePullRequest::from))
     }
 
     async fn may_merge(&self, account: &Account, branch: &str) -> Result<MergeRight, ForgeError> {
         self.rights(account, branch).await
     }
 
-    async fn comments(&self, request: u64) -> Result<Vec<Comment>, ForgeError> {
-        self.comments_of(request).await
+    async fn comments(&self, pull_request: u64) -> Result<Vec<Comment>, ForgeError> {
+        self.comments_of(pull_request).await
     }
 
-    async fn comment(&self, request: u64, id: u64) -> ForgeResult<Comment> {
-        self.find_comment(request, id).await
+    async fn comment(&self, pull_request: u64, id: u64) -> ForgeResult<Comment> {
+        self.find_comment(pull_request, id).await
     }
 
     async fn hooks(&self) -> Result<Vec<Webhook>, ForgeError> {
@@ -197,8 +203,8 @@ impl ForgeReader for GitHub {
 }
 
 impl ForgeWriter for GitHub {
-    async fn write_comment(&self, request: u64, text: &str) -> Result<u64, ForgeError> {
-        let path = self.at(&format!("issues/{request}/comments"));
+    async fn write_comment(&self, pull_request: u64, text: &str) -> Result<u64, ForgeError> {
+        let path = self.at(&format!("issues/{pull_request}/comments"));
         let answer = self.http.once(&path, &json!({ "body": text })).await?;
         let answer = answer.ok_or_else(|| unseen("the pull request"))?;
         Ok(read::<Written>(answer.body)?.id)

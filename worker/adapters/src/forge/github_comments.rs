@@ -1,6 +1,6 @@
-//! Reads the comments on requests at GitHub, Gitea and Forgejo, with reviews and their comments on
-//! lines. A review counts as one comment, because its parts are written over time and sent
-//! together.
+//! Reads the comments on pull requests at GitHub, Gitea and Forgejo, with reviews and their
+//! comments on lines. A review counts as one comment, because its parts are written over time and
+//! sent together.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,8 @@ struct Said {
     created_at: Option<String>,
     #[serde(default, deserialize_with = "known")]
     updated_at: Option<String>,
-    /// GitHub: the request's issue. Gitea leaves it empty for requests and sets `pull_request_url`.
+    /// GitHub: the pull request's issue. Gitea leaves it empty for requests and sets
+    /// `pull_request_url`.
     #[serde(default, deserialize_with = "plain")]
     issue_url: String,
     #[serde(default, deserialize_with = "plain")]
@@ -41,10 +42,10 @@ struct Said {
 }
 
 impl Said {
-    /// A comment's id is valid in the whole repository, so the id of another request's comment must
-    /// not be read here.
-    fn is_of(&self, request: u64) -> bool {
-        let end = format!("/{request}");
+    /// A comment's id is valid in the whole repository, so the id of another pull request's comment
+    /// must not be read here.
+    fn is_of(&self, pull_request: u64) -> bool {
+        let end = format!("/{pull_request}");
         [&self.issue_url, &self.pull_request_url]
             .iter()
             .any(|url| url.ends_with(&end))
@@ -75,21 +76,21 @@ pub(super) fn join(review: &mut Comment, part: Comment) {
 }
 
 impl GitHub {
-    pub(super) async fn comments_of(&self, request: u64) -> Result<Vec<Comment>, ForgeError> {
+    pub(super) async fn comments_of(&self, pull_request: u64) -> Result<Vec<Comment>, ForgeError> {
         if self.kind != ForgeKind::GitHub {
-            return self.timeline(request).await;
+            return self.timeline(pull_request).await;
         }
-        let path = format!("issues/{request}/comments?{}", self.pages());
+        let path = format!("issues/{pull_request}/comments?{}", self.pages());
         let comments = all::<Said>(self.listed(&path).await?)?.into_iter();
         let mut comments: Vec<Comment> = comments.map(Comment::from).collect();
-        comments.extend(self.reviews(request).await?);
+        comments.extend(self.reviews(pull_request).await?);
         comments.sort_by_key(|comment| comment.written);
         Ok(comments)
     }
 
-    pub(super) async fn find_comment(&self, request: u64, id: u64) -> ForgeResult<Comment> {
+    pub(super) async fn find_comment(&self, pull_request: u64, id: u64) -> ForgeResult<Comment> {
         if let Some(review) = id.checked_sub(Comment::REVIEWS) {
-            return self.review(request, review).await;
+            return self.review(pull_request, review).await;
         }
         let path = self.at(&format!("issues/comments/{id}"));
         let answer = self.http.get(&path).await?;
@@ -97,7 +98,7 @@ impl GitHub {
         if !body.is_null() {
             let comment = read::<Said>(body)?;
             return Ok(Some(comment)
-                .filter(|it| it.is_of(request))
+                .filter(|it| it.is_of(pull_request))
                 .map(Comment::from));
         }
         if self.kind == ForgeKind::GitHub {
@@ -105,17 +106,20 @@ impl GitHub {
         }
         // Gitea has no such comment, or returns nothing for it, because it is a review or a comment
         // on a line.
-        let comments = self.comments_of(request).await?;
+        let comments = self.comments_of(pull_request).await?;
         Ok(comments.into_iter().find(|comment| comment.id == id))
     }
 
     /// Gitea and Forgejo number comments and reviews in one order.
-    async fn timeline(&self, request: u64) -> Result<Vec<Comment>, ForgeError> {
+    async fn timeline(&self, pull_request: u64) -> Result<Vec<Comment>, ForgeError> {
         let mut entries = BTreeMap::new();
         // Gitea removes comments on lines from a page after it was cut, and no header has the
         // number of pages. So reading ends after a page with nothing new.
         for page in 1..=MAX_PAGES {
-            let path = format!("issues/{request}/timeline?{}&page={page}", self.pages());
+            let path = format!(
+                "issues/{pull_request}/timeline?{}&page={page}",
+                self.pages()
+            );
             let items = self.http.page(&self.at(&path)).await?;
             let items = items.ok_or_else(|| unseen(&self.project))?;
             let before = entries.len();
@@ -138,7 +142,7 @@ impl GitHub {
             comments.insert(id, Comment::from(entry));
         }
         for (id, review) in reviews.into_iter().rev().take(MAX_REVIEWS) {
-            let path = format!("pulls/{request}/reviews/{review}/comments");
+            let path = format!("pulls/{pull_request}/reviews/{review}/comments");
             let lines = self.http.page(&self.at(&path)).await?.unwrap_or_default();
             let mut lines: Vec<Comment> = all::<Said>(lines)?.into_iter().map(Into::into).collect();
             lines.sort_by_key(|line| line.id);

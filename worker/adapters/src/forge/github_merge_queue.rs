@@ -1,6 +1,6 @@
-//! GitHub's merge queue makes a commit for each queued request, and waits for the required statuses
-//! on that commit. It gets a copy of the request's status. Everything is read from GitHub, so any
-//! worker can do this, also one that did not preview the request.
+//! GitHub's merge queue makes a commit for each queued pull request, and waits for the required
+//! statuses on that commit. It gets a copy of the request's status. Everything is read from GitHub,
+//! so any worker can do this, also one that did not preview the request.
 
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::github::GitHub;
 use super::json::{all, escaped, unseen};
-use crate::ports::forge::{ForgeError, ForgeReader as _, RequestState};
+use crate::ports::forge::{ForgeError, ForgeReader as _, PullRequestState};
 
 /// The queue's branches are `gh-readonly-queue/BRANCH/pr-NUMBER-BASE`.
 const PREFIX: &str = "heads/gh-readonly-queue";
@@ -25,7 +25,7 @@ struct Commit {
 }
 
 pub(super) struct MergeQueueEntry {
-    request: u64,
+    pull_request: u64,
     commit: String,
 }
 
@@ -44,14 +44,15 @@ impl GitHub {
         context: &str,
     ) -> Result<(), ForgeError> {
         for entry in self.merge_queue(branch).await?.unwrap_or_default() {
-            // Once the request is merged, the commit is the branch's, and has the roll's status.
-            let request = self.request(entry.request).await?;
-            let request =
-                request.filter(|it| it.stage == RequestState::Open && it.branch == branch);
-            let Some(request) = request else {
+            // Once the pull request is merged, the commit is the branch's, and has the roll's
+            // status.
+            let pull_request = self.pull_request(entry.pull_request).await?;
+            let pull_request =
+                pull_request.filter(|it| it.stage == PullRequestState::Open && it.branch == branch);
+            let Some(pull_request) = pull_request else {
                 continue;
             };
-            let Some(status) = self.latest_status(&request.head, context).await? else {
+            let Some(status) = self.latest_status(&pull_request.head, context).await? else {
                 continue;
             };
             if self.latest_status(&entry.commit, context).await?.as_ref() != Some(&status) {
@@ -81,7 +82,7 @@ impl GitHub {
         let entries = references.into_iter().filter_map(|reference| {
             let (number, _) = reference.r#ref.strip_prefix(&prefix)?.split_once('-')?;
             Some(MergeQueueEntry {
-                request: number.parse().ok()?,
+                pull_request: number.parse().ok()?,
                 commit: reference.object.sha,
             })
         });

@@ -68,20 +68,20 @@ impl Part {
 
 impl GitHub {
     /// The reviews that were sent. They have no place in the order of the comments' numbers.
-    pub(super) async fn reviews(&self, request: u64) -> Result<Vec<Comment>, ForgeError> {
-        let path = format!("pulls/{request}/reviews?{}", self.pages());
+    pub(super) async fn reviews(&self, pull_request: u64) -> Result<Vec<Comment>, ForgeError> {
+        let path = format!("pulls/{pull_request}/reviews?{}", self.pages());
         let reviews = all::<Part>(self.listed(&path).await?)?;
         if reviews.is_empty() {
             return Ok(Vec::new());
         }
-        let path = format!("pulls/{request}/comments?{}", self.pages());
+        let path = format!("pulls/{pull_request}/comments?{}", self.pages());
         let lines = all::<Part>(self.listed(&path).await?)?;
         let joined = self.joined(reviews, lines).await?;
         Ok(joined.into_values().collect())
     }
 
-    pub(super) async fn review(&self, request: u64, id: u64) -> ForgeResult<Comment> {
-        let path = format!("pulls/{request}/reviews/{id}");
+    pub(super) async fn review(&self, pull_request: u64, id: u64) -> ForgeResult<Comment> {
+        let path = format!("pulls/{pull_request}/reviews/{id}");
         let Some(answer) = self.http.get(&self.at(&path)).await? else {
             return Ok(None);
         };

@@ -9,8 +9,9 @@ use super::gitlab_notes::{self, Note};
 use super::http::Http;
 use super::json::{User, account, all, escaped, known, plain, read, unseen};
 use crate::ports::forge::{
-    Account, Comment, ForgeError, ForgeReader, ForgeRequest, ForgeResult, ForgeSetup, ForgeWriter,
-    ListedRequest, MergeRight, RequestState, TestDelivery, TokenCheck, TokenScopes, Webhook,
+    Account, Comment, ForgeError, ForgePullRequest, ForgeReader, ForgeResult, ForgeSetup,
+    ForgeWriter, ListedPullRequest, MergeRight, PullRequestState, TestDelivery, TokenCheck,
+    TokenScopes, Webhook,
 };
 
 #[derive(Debug, Clone)]
@@ -23,7 +24,7 @@ pub(super) struct GitLab {
 #[derive(Deserialize)]
 struct Merge {
     iid: u64,
-    /// Empty for a moment after the request was opened.
+    /// Empty for a moment after the pull request was opened.
     #[serde(default)]
     sha: Option<String>,
     #[serde(default, deserialize_with = "plain")]
@@ -64,20 +65,20 @@ impl GitLab {
     }
 }
 
-impl From<Merge> for ForgeRequest {
+impl From<Merge> for ForgePullRequest {
     fn from(merge: Merge) -> Self {
         let head = merge.sha.unwrap_or_default();
         let stage = match merge.state.as_str() {
-            "closed" => RequestState::Closed,
+            "closed" => PullRequestState::Closed,
             "merged" => {
                 // A fast-forward makes no merge commit.
                 let made = merge.merge_commit_sha.or(merge.squash_commit_sha);
-                RequestState::Merged(
+                PullRequestState::Merged(
                     made.or_else(|| Some(head.clone()).filter(|head| !head.is_empty())),
                 )
             }
             // "opened", and "locked" while it is being merged.
-            _ => RequestState::Open,
+            _ => PullRequestState::Open,
         };
         Self {
             number: merge.iid,
@@ -97,11 +98,11 @@ impl ForgeReader for GitLab {
         self.http.whoami().await
     }
 
-    async fn open_requests(&self, branch: &str) -> Result<Vec<ListedRequest>, ForgeError> {
+    async fn open_pull_requests(&self, branch: &str) -> Result<Vec<ListedPullRequest>, ForgeError> {
         let branch = escaped(branch);
         let path = format!("merge_requests?state=opened&target_branch={branch}&per_page=100");
         let merges = all::<Merge>(self.listed(&path).await?)?.into_iter();
-        let listed = merges.map(|merge| ListedRequest {
+        let listed = merges.map(|merge| ListedPullRequest {
             number: merge.iid,
             head: merge.sha.unwrap_or_default(),
             updated: merge.updated_at,
@@ -109,38 +110,42 @@ impl ForgeReader for GitLab {
         Ok(listed.collect())
     }
 
-    async fn merged_requests(&self, branch: &str) -> Result<Vec<ForgeRequest>, ForgeError> {
+    async fn merged_pull_requests(
+        &self,
+        branch: &str,
+    ) -> Result<Vec<ForgePullRequest>, ForgeError> {
         let branch = escaped(branch);
         let path = format!(
             "merge_requests?state=merged&target_branch={branch}&order_by=updated_at&sort=desc&per_page=100"
         );
         let page = self.http.page(&self.at(&path)).await?;
         let merges = all::<Merge>(page.ok_or_else(|| unseen("the project"))?)?;
-        Ok(merges.into_iter().map(ForgeRequest::from).collect())
+        Ok(merges.into_iter().map(ForgePullRequest::from).collect())
     }
 
-    async fn request(&self, number: u64) -> ForgeResult<ForgeRequest> {
+    async fn pull_request(&self, number: u64) -> ForgeResult<ForgePullRequest> {
         let path = self.at(&format!("merge_requests/{number}"));
         let answer = self.http.get(&path).await?;
         let merge = answer
             .map(|answer| read::<Merge>(answer.body))
             .transpose()?;
-        Ok(merge.map(ForgeRequest::from))
+        Ok(merge.map(ForgePullRequest::from))
     }
 
     async fn may_merge(&self, account: &Account, branch: &str) -> Result<MergeRight, ForgeError> {
         self.rights(account, branch).await
     }
 
-    async fn comments(&self, request: u64) -> Result<Vec<Comment>, ForgeError> {
-        let path =
-            format!("merge_requests/{request}/notes?sort=asc&order_by=created_at&per_page=100");
+    async fn comments(&self, pull_request: u64) -> Result<Vec<Comment>, ForgeError> {
+        let path = format!(
+            "merge_requests/{pull_request}/notes?sort=asc&order_by=created_at&per_page=100"
+        );
         let notes = all(self.listed(&path).await?)?;
         gitlab_notes::comments_of(&self.http, notes).await
     }
 
-    async fn comment(&self, request: u64, id: u64) -> ForgeResult<Comment> {
-        let path = self.at(&format!("merge_requests/{request}/notes/{id}"));
+    async fn comment(&self, pull_request: u64, id: u64) -> ForgeResult<Comment> {
+        let path = self.at(&format!("merge_requests/{pull_request}/notes/{id}"));
         let Some(answer) = self.http.get(&path).await? else {
             return Ok(None);
         };
@@ -195,22 +200,22 @@ impl GitLab {
 }
 
 impl ForgeWriter for GitLab {
-    async fn write_comment(&self, request: u64, text: &str) -> Result<u64, ForgeError> {
-        let path = self.at(&format!("merge_requests/{request}/notes"));
+    async fn write_comment(&self, pull_request: u64, text: &str) -> Result<u64, ForgeError> {
+        let path = self.at(&format!("merge_requests/{pull_request}/notes"));
         let answer = self.http.once(&path, &json!({ "body": text })).await?;
         let answer = answer.ok_or_else(|| unseen("the pull request"))?;
         Ok(read::<Note>(answer.body)?.id)
     }
 
-    async fn edit_comment(&self, request: u64, id: u64, text: &str) -> ForgeResult<()> {
-        let path = self.at(&format!("merge_requests/{request}/notes/{id}"));
+    async fn edit_comment(&self, pull_request: u64, id: u64, text: &str) -> ForgeResult<()> {
+        let path = self.at(&format!("merge_requests/{pull_request}/notes/{id}"));
         let body = json!({ "body": text });
         let answer = self.http.put(Method::PUT, &path, &body).await?;
         Ok(answer.map(drop))
     }
 
-    async fn delete_comment(&self, request: u64, id: u64) -> ForgeResult<()> {
-        let path = self.at(&format!("merge_requests/{request}/notes/{id}"));
+    async fn delete_comment(&self, pull_request: u64, id: u64) -> ForgeResult<()> {
+        let path = self.at(&format!("merge_requests/{pull_request}/notes/{id}"));
         Ok(self.http.delete(&path).await?.map(drop))
     }
 

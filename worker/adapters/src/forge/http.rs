@@ -29,7 +29,7 @@ const ONE_TRY: Duration = Duration::from_secs(20);
 const DEADLINE: Duration = Duration::from_secs(60);
 /// If the forge asks for a longer wait, the request fails, and a later event repeats it.
 const LONGEST_WAIT: Duration = Duration::from_secs(10);
-/// Enough for a hundred requests or comments with their texts.
+/// Enough for a hundred pull requests or comments with their texts.
 const MAX_BODY: usize = 16 * 1024 * 1024;
 const MAX_PAGES: u32 = 100;
 /// In this version, answers name the commit that a merge made; in 2026-03-10 they need not. GitHub

@@ -1,5 +1,6 @@
-//! Finds the lines that a request and the branch changed in different ways. The request's author is
-//! not trusted, so number and size of the compared files are limited. What may be secret is left out.
+//! Finds the lines that a pull request and the branch changed in different ways. The request's
+//! author is not trusted, so number and size of the compared files are limited. What may be secret
+//! is left out.
 
 use git2::{
     FileFavor, Index, IndexConflict, IndexEntry, MergeFileInput, MergeFileOptions, Repository,

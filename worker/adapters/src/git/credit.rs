@@ -1,4 +1,4 @@
-//! Who wrote a commit, and the title of the request that it merges.
+//! Who wrote a commit, and the title of the pull request that it merges.
 
 use super::GitError;
 use super::libgit2;
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_merge_is_named_by_its_request() {
+    fn a_merge_is_named_by_its_pull_request() {
         for message in [
             "Merge pull request 'Add 'the' blog' (#1) from blog into main\n\nReviewed-on: x",
             "Merge pull request #1 from ops/blog\n\nAdd 'the' blog",

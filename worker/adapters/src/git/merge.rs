@@ -25,7 +25,7 @@ pub enum Merged {
     Clean {
         /// The id of the merged tree.
         tree: String,
-        /// Its files, under the commit id of the request's head.
+        /// Its files, under the commit id of the pull request's head.
         snapshot: Snapshot,
     },
     Conflicted {
@@ -53,11 +53,11 @@ impl Merged {
 impl Mirror {
     /// Fetches the watched branch and a reference such as `refs/pull/12/head` or
     /// `refs/merge-requests/3/head`. Returns both commits.
-    pub fn fetch_request(&self, reference: &str) -> Result<(String, String), GitError> {
-        self.with_reclone(|mirror| mirror.fetch_request_once(reference, MAX_RECEIVED))
+    pub fn fetch_pull_request(&self, reference: &str) -> Result<(String, String), GitError> {
+        self.with_reclone(|mirror| mirror.fetch_pull_request_once(reference, MAX_RECEIVED))
     }
 
-    pub(super) fn fetch_request_once(
+    pub(super) fn fetch_pull_request_once(
         &self,
         reference: &str,
         most: usize,
@@ -75,7 +75,7 @@ impl Mirror {
         let repository = self.open()?;
         let refspec = format!("+{reference}:{local_reference}");
         let base = match self.receive(&repository, Some(&refspec), most) {
-            // The limit is for the request, not for new commits of the branch.
+            // The limit is for the pull request, not for new commits of the branch.
             Err(GitError::TooMuch { .. }) => {
                 self.fetch_once()?;
                 self.receive(&repository, Some(&refspec), most)

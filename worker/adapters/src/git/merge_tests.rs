@@ -1,4 +1,4 @@
-//! Merges requests without a working tree.
+//! Merges pull requests without a working tree.
 
 use windlass_model::snapshot::{MAX_FILES, SnapshotEntry};
 use windlass_report::report::conflict::ConflictDiff;
@@ -10,8 +10,8 @@ use super::tests::GitFixture;
 const REQUEST: &str = "refs/pull/12/head";
 
 impl GitFixture {
-    /// A request with these files, based on the last commit of `main`.
-    fn request(&self, write: impl FnOnce(&Self)) -> String {
+    /// A pull request with these files, based on the last commit of `main`.
+    fn pull_request(&self, write: impl FnOnce(&Self)) -> String {
         self.git(&["checkout", "--quiet", "-B", "request", "main"]);
         write(self);
         let head = self.commit("Change");
@@ -21,7 +21,7 @@ impl GitFixture {
     }
 
     fn merged(&self) -> Merged {
-        let (base, head) = self.mirror.fetch_request(REQUEST).unwrap();
+        let (base, head) = self.mirror.fetch_pull_request(REQUEST).unwrap();
         self.mirror.merge(&base, &head).unwrap()
     }
 }
@@ -37,7 +37,7 @@ fn begun() -> GitFixture {
 #[test]
 fn both_sides_changes_are_in_the_result() {
     let world = begun();
-    let head = world.request(|world| {
+    let head = world.pull_request(|world| {
         world.write("sites/blog.yaml", "a: 1\nb: 2\nc: 3\nd: 4\ne: 6\n");
         world.write("sites/new.yaml", "x: 1\n");
     });
@@ -61,7 +61,7 @@ fn both_sides_changes_are_in_the_result() {
 #[test]
 fn conflicts_are_named_and_nothing_is_given() {
     let world = begun();
-    world.request(|world| {
+    world.pull_request(|world| {
         world.write("sites/blog.yaml", "mine\n");
         std::fs::remove_file(world.origin().join("cluster.yaml")).unwrap();
     });
@@ -100,7 +100,7 @@ fn only_lines_in_conflict_are_shown_and_nothing_that_may_be_secret() {
         world.write("picture", format!("\0{text}"));
         world.write("long", text.repeat(100_000));
     };
-    world.request(|world| {
+    world.pull_request(|world| {
         write(world, "mine");
         world.write("sites/blog.yaml", "a: 1\nb: 2\nc: 3\nd: 4\ne: 6\n");
     });
@@ -121,7 +121,7 @@ fn only_lines_in_conflict_are_shown_and_nothing_that_may_be_secret() {
 #[test]
 fn links_out_of_the_tree_stay_links_and_trees_too_large_are_told() {
     let world = begun();
-    world.request(|world| {
+    world.pull_request(|world| {
         let link = world.origin().join("sites/shadow.yaml");
         std::os::unix::fs::symlink("/etc/shadow", link).unwrap();
     });
@@ -132,7 +132,7 @@ fn links_out_of_the_tree_stay_links_and_trees_too_large_are_told() {
         snapshot.entries["sites/shadow.yaml"],
         SnapshotEntry::Symlink
     );
-    world.request(|world| {
+    world.pull_request(|world| {
         for n in 0..=MAX_FILES {
             world.write(&format!("f/{n}"), "");
         }
@@ -171,9 +171,9 @@ fn what_is_too_much_is_told_as_that_and_leaves_the_mirror_whole() {
         matches!(error, GitError::TooMuch { most: 100, .. }),
         "{error}"
     );
-    // The large change is the branch's, and the request is small.
-    let head = world.request(|world| world.write("sites/blog.yaml", "a: 1\n"));
-    let fetched = world.mirror.fetch_request_once(REQUEST, 10_000);
+    // The large change is the branch's, and the pull request is small.
+    let head = world.pull_request(|world| world.write("sites/blog.yaml", "a: 1\n"));
+    let fetched = world.mirror.fetch_pull_request_once(REQUEST, 10_000);
     assert_eq!(fetched.unwrap(), (commit, head));
 }
 
@@ -187,7 +187,7 @@ fn a_reference_that_is_not_there_or_is_none_is_said() {
         "+refs/heads/main:refs/heads/x",
         "",
     ] {
-        let error = world.mirror.fetch_request(name).unwrap_err();
+        let error = world.mirror.fetch_pull_request(name).unwrap_err();
         assert!(
             matches!(error, GitError::NoCommit { .. }),
             "{name}: {error}"
@@ -195,8 +195,8 @@ fn a_reference_that_is_not_there_or_is_none_is_said() {
     }
 }
 
-/// A request was reviewed on the first commit, and others were rolled since. Only its own changes
-/// count.
+/// A pull request was reviewed on the first commit, and others were rolled since. Only its own
+/// changes count.
 #[test]
 fn a_merge_is_told_apart_from_what_was_rolled_since_unless_it_takes_that_back() {
     let world = begun();

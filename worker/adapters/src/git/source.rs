@@ -52,12 +52,12 @@ impl GitSource {
         (|| self.fetch_once()).retry(waits()).when(is_away).await
     }
 
-    /// Fetches the watched branch and a request's reference (`refs/pull/12/head`) over one
+    /// Fetches the watched branch and a pull request's reference (`refs/pull/12/head`) over one
     /// connection. Returns both commits; retries while the remote is unreachable.
-    pub async fn fetch_request(&self, reference: &str) -> Result<(String, String), GitError> {
+    pub async fn fetch_pull_request(&self, reference: &str) -> Result<(String, String), GitError> {
         let fetch = || {
             let reference = reference.to_owned();
-            self.with_mirror(move |mirror| mirror.fetch_request(&reference))
+            self.with_mirror(move |mirror| mirror.fetch_pull_request(&reference))
         };
         fetch.retry(waits()).when(is_away).await
     }

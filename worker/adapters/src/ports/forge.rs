@@ -18,7 +18,7 @@ pub struct Account {
 
 /// A pull request in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ListedRequest {
+pub struct ListedPullRequest {
     pub number: u64,
     /// The commit that is asked to be merged.
     pub head: String,
@@ -27,7 +27,7 @@ pub struct ListedRequest {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RequestState {
+pub enum PullRequestState {
     Open,
     /// Closed without being merged.
     Closed,
@@ -37,7 +37,7 @@ pub enum RequestState {
 
 /// A pull request or merge request as the forge has it now.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ForgeRequest {
+pub struct ForgePullRequest {
     pub number: u64,
     pub head: String,
     /// The branch that it is to be merged into.
@@ -47,7 +47,7 @@ pub struct ForgeRequest {
     pub author: Account,
     /// It comes from another repository, or from one that was deleted.
     pub foreign: bool,
-    pub stage: RequestState,
+    pub stage: PullRequestState,
 }
 
 /// A comment on a pull request, or a review together with its comments on lines.
@@ -183,29 +183,37 @@ pub type ForgeResult<T> = Result<Option<T>, ForgeError>;
 pub trait ForgeReader: Send + Sync {
     /// The account of the token.
     fn whoami(&self) -> impl Future<Output = Result<Account, ForgeError>> + Send;
-    /// All open requests against the branch.
-    fn open_requests(
+    /// All open pull requests against the branch.
+    fn open_pull_requests(
         &self,
         branch: &str,
-    ) -> impl Future<Output = Result<Vec<ListedRequest>, ForgeError>> + Send;
-    /// Merged requests against the branch, the latest changes first; as many as one reply holds.
-    fn merged_requests(
+    ) -> impl Future<Output = Result<Vec<ListedPullRequest>, ForgeError>> + Send;
+    /// Merged pull requests against the branch, the latest changes first; as many as one reply
+    /// holds.
+    fn merged_pull_requests(
         &self,
         branch: &str,
-    ) -> impl Future<Output = Result<Vec<ForgeRequest>, ForgeError>> + Send;
-    fn request(&self, number: u64) -> impl Future<Output = ForgeResult<ForgeRequest>> + Send;
+    ) -> impl Future<Output = Result<Vec<ForgePullRequest>, ForgeError>> + Send;
+    fn pull_request(
+        &self,
+        number: u64,
+    ) -> impl Future<Output = ForgeResult<ForgePullRequest>> + Send;
     fn may_merge(
         &self,
         account: &Account,
         branch: &str,
     ) -> impl Future<Output = Result<MergeRight, ForgeError>> + Send;
-    /// All comments and reviews of a request, the oldest first.
+    /// All comments and reviews of a pull request, the oldest first.
     fn comments(
         &self,
-        request: u64,
+        pull_request: u64,
     ) -> impl Future<Output = Result<Vec<Comment>, ForgeError>> + Send;
-    /// One comment or review, if it belongs to this request.
-    fn comment(&self, request: u64, id: u64) -> impl Future<Output = ForgeResult<Comment>> + Send;
+    /// One comment or review, if it belongs to this pull request.
+    fn comment(
+        &self,
+        pull_request: u64,
+        id: u64,
+    ) -> impl Future<Output = ForgeResult<Comment>> + Send;
     fn hooks(&self) -> impl Future<Output = Result<Vec<Webhook>, ForgeError>> + Send;
     fn scopes(&self) -> impl Future<Output = Result<TokenScopes, ForgeError>> + Send;
 }
@@ -214,19 +222,22 @@ pub trait ForgeWriter: ForgeReader {
     /// Returns the new comment's id.
     fn write_comment(
         &self,
-        request: u64,
+        pull_request: u64,
         text: &str,
     ) -> impl Future<Output = Result<u64, ForgeError>> + Send;
     /// `None`: it was deleted.
     fn edit_comment(
         &self,
-        request: u64,
+        pull_request: u64,
         id: u64,
         text: &str,
     ) -> impl Future<Output = ForgeResult<()>> + Send;
     /// `None`: it was deleted already.
-    fn delete_comment(&self, request: u64, id: u64)
-    -> impl Future<Output = ForgeResult<()>> + Send;
+    fn delete_comment(
+        &self,
+        pull_request: u64,
+        id: u64,
+    ) -> impl Future<Output = ForgeResult<()>> + Send;
     fn set_status(
         &self,
         commit: &str,

@@ -66,9 +66,9 @@ pub enum EventKind {
     /// The next turn of a roll under way. It comes before every other reason to look.
     #[serde(rename = "windlass.roll.turn.v1")]
     Turn,
-    /// A pull request may have changed; `data` is a `RequestChanged`.
+    /// A pull request may have changed; `data` follows request-changed.json.
     #[serde(rename = "windlass.request.changed.v1")]
-    Request,
+    PullRequest,
     /// A certificate may be due; `data` is a `CertificateDue`.
     #[serde(rename = "windlass.certificate.due.v1")]
     Order,
@@ -79,9 +79,11 @@ pub enum EventKind {
 
 /// What `windlass.request.changed.v1` says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct RequestChanged {
+#[serde(rename = "RequestChanged")]
+pub struct PullRequestChanged {
     /// The pull request's number at the forge.
-    pub request: u64,
+    #[serde(rename = "request")]
+    pub number: u64,
     /// A comment on it that may hold a command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<u64>,
@@ -158,7 +160,7 @@ impl EventKind {
         Self::Asked,
         Self::Certificate,
         Self::Turn,
-        Self::Request,
+        Self::PullRequest,
         Self::Order,
         Self::Probe,
     ];
@@ -171,7 +173,7 @@ impl EventKind {
             | Self::Asked
             | Self::Certificate
             | Self::Turn => Lane::Cluster,
-            Self::Request | Self::Order | Self::Probe => Lane::Shared,
+            Self::PullRequest | Self::Order | Self::Probe => Lane::Shared,
         }
     }
 
@@ -202,7 +204,7 @@ impl EventKind {
             Self::Asked => "asked",
             Self::Certificate => "certificate",
             Self::Turn => "turn",
-            Self::Request => "request",
+            Self::PullRequest => "request",
             Self::Order => "order",
             Self::Probe => "probe",
         }
@@ -217,7 +219,7 @@ impl EventKind {
             Self::Asked => "asked",
             Self::Certificate => "certificate",
             Self::Turn => "turn",
-            Self::Request => "request",
+            Self::PullRequest => "request",
             Self::Order => "order",
             Self::Probe => "probe",
         }

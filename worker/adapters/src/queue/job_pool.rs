@@ -218,7 +218,7 @@ mod tests {
         let mut handlers = HandlerRegistry::default();
         handlers.on(
             &world.cluster,
-            EventKind::Request,
+            EventKind::PullRequest,
             Meeting {
                 together: Arc::new(Barrier::new(AT_ONCE)),
                 most: Arc::clone(&most),
@@ -226,7 +226,7 @@ mod tests {
             },
         );
         for n in 0..AT_ONCE * 2 {
-            world.publish(EventKind::Request, &n.to_string()).await;
+            world.publish(EventKind::PullRequest, &n.to_string()).await;
         }
         let sharing = world.share(handlers);
         for n in 0..AT_ONCE * 2 {
@@ -244,7 +244,7 @@ mod tests {
         let mut handlers = HandlerRegistry::default();
         let remember = Remember(Arc::clone(&seen));
         handlers.on(&world.cluster, EventKind::Probe, remember);
-        world.publish(EventKind::Request, "request").await;
+        world.publish(EventKind::PullRequest, "request").await;
         world.publish(EventKind::Probe, "probe").await;
         let sharing = world.share(handlers);
         world.until("request", QueueState::Done).await;

@@ -19,8 +19,8 @@ pub use admin::{
 };
 pub use backend::QueueBackend;
 pub use event::{
-    CertificateDue, CertificatesIssued, Event, EventKind, Lane, OperatorRequest, RequestChanged,
-    RollEnded, RollbackRequest,
+    CertificateDue, CertificatesIssued, Event, EventKind, Lane, OperatorRequest,
+    PullRequestChanged, RollEnded, RollbackRequest,
 };
 pub use port::{EventQueue, Figures, Lease, Published, QueueError, QueueFigures};
 pub use replication_event::ReplicationEvent;

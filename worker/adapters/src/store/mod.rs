@@ -13,10 +13,10 @@ pub mod latest_roll;
 pub mod notifications;
 mod open;
 mod previews;
+pub mod pull_requests;
 pub mod replication_export;
 mod replication_import;
 pub mod reports;
-pub mod requests;
 #[cfg(test)]
 mod told_tests;
 pub mod traffic;

@@ -15,7 +15,7 @@ const KEPT_MS: i64 = 30 * 24 * 60 * 60 * 1000;
 /// The size of one preview; a longer one loses files from its end.
 const MOST_BYTES: usize = 4 * 1024 * 1024;
 
-/// How many previews of a request are searched.
+/// How many previews of a pull request are searched.
 const LOOKED_THROUGH: i64 = 20;
 
 /// Leaves out all differences but the first. Which of them were alike stays known, so that they are
@@ -34,13 +34,17 @@ pub(super) fn like(
         "SELECT body FROM preview WHERE cluster = ?1 AND request = ?2
          ORDER BY stored DESC, rowid DESC LIMIT ?3",
     )?;
-    let number = preview.request.number.cast_signed();
+    let number = preview.pull_request.number.cast_signed();
     let key = params![preview.cluster.as_str(), number, LOOKED_THROUGH];
     let bodies = statement.query_map(key, |row| row.get::<_, String>(0))?;
     for body in bodies {
         let kept: Preview = serde_json::from_str(&body?)?;
-        if (&kept.request, kept.reviewable(), &kept.verdict)
-            == (&preview.request, preview.reviewable(), &preview.verdict)
+        if (&kept.pull_request, kept.reviewable(), &kept.verdict)
+            == (
+                &preview.pull_request,
+                preview.reviewable(),
+                &preview.verdict,
+            )
         {
             return Ok(Some(kept));
         }
@@ -100,11 +104,11 @@ impl Store {
         .await
     }
 
-    /// The newest preview of a request.
+    /// The newest preview of a pull request.
     pub async fn latest_preview(
         &self,
         cluster: &ClusterName,
-        request: u64,
+        pull_request: u64,
     ) -> Result<Option<Preview>, StoreError> {
         let cluster = cluster.to_string();
         self.call(move |connection| -> Result<Option<Preview>, StoreError> {
@@ -112,7 +116,7 @@ impl Store {
                 .query_row(
                     "SELECT body FROM preview WHERE cluster = ?1 AND request = ?2
                      ORDER BY stored DESC, rowid DESC LIMIT 1",
-                    params![cluster, request.cast_signed()],
+                    params![cluster, pull_request.cast_signed()],
                     |row| row.get(0),
                 )
                 .optional()?;
@@ -144,7 +148,7 @@ pub(super) fn insert(
         params![
             row.id,
             cluster,
-            preview.request.number.cast_signed(),
+            preview.pull_request.number.cast_signed(),
             row.stored,
             row.body,
             row.replicated
@@ -163,20 +167,20 @@ pub(super) fn insert(
 #[cfg(test)]
 mod tests {
     use windlass_engine::plan::ChangeKind;
-    use windlass_report::preview::{Request, Verdict};
+    use windlass_report::preview::{PullRequest, Verdict};
     use windlass_report::report::diff::{FileDiff, SharedDiff};
 
     use super::*;
 
     #[test]
     fn it_stays_known_which_differences_are_alike() {
-        let request = Request {
+        let pull_request = PullRequest {
             number: 12,
             head: "head".to_owned(),
             base: "base".to_owned(),
             branch: "main".to_owned(),
         };
-        let mut preview = Preview::new("example".parse().unwrap(), request, Verdict::NoChange);
+        let mut preview = Preview::new("example".parse().unwrap(), pull_request, Verdict::NoChange);
         let diff = |number: u8| SharedDiff {
             nodes: vec!["vps1".parse().unwrap()],
             file: FileDiff {

@@ -12,8 +12,8 @@ use windlass_report::preview::Preview;
 
 use super::clusters::{Quarantined, quarantined};
 use super::holds::{self, HoldChange};
+use super::pull_requests::PullRequestRecord;
 use super::reports::{self, Report};
-use super::requests::PullRequestRecord;
 use super::{Store, StoreError};
 
 /// How many rows of each kind a worker receives that is new or was away for too long.
@@ -27,7 +27,7 @@ pub enum ReplicatedRow {
     Report(Box<ReplicatedReport>),
     /// What is known of a pull request.
     #[serde(rename = "windlass.told.request.v1")]
-    Request(Box<ReplicatedRequest>),
+    PullRequest(Box<ReplicatedPullRequest>),
     /// A preview that has a page.
     #[serde(rename = "windlass.told.preview.v1")]
     Preview(Box<ReplicatedPreview>),
@@ -52,10 +52,11 @@ pub struct ReplicatedReport {
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "ToldRequest")]
-pub struct ReplicatedRequest {
-    /// Milliseconds since 1970; later than what its worker knew of the request before.
+pub struct ReplicatedPullRequest {
+    /// Milliseconds since 1970; later than what its worker knew of the pull request before.
     pub at: i64,
-    pub request: PullRequestRecord,
+    #[serde(rename = "request")]
+    pub pull_request: PullRequestRecord,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -86,7 +87,7 @@ pub struct ReplicatedCluster {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReplicatedKey {
     Report(i64),
-    Request(String, i64, i64),
+    PullRequest(String, i64, i64),
     Preview(String),
     Cluster(String, i64),
     Hold(String, i64),
@@ -125,7 +126,7 @@ impl Store {
         self.call(move |connection| -> Result<Vec<PendingRow>, StoreError> {
             let mut pending = branch_holds(connection, limit)?;
             pending.extend(previews(connection, limit)?);
-            pending.extend(requests(connection, limit)?);
+            pending.extend(pull_requests(connection, limit)?);
             pending.extend(clusters(connection, limit)?);
             // Reports come last: they wake other workers, which need the rest by then.
             pending.extend(reports(connection, limit)?);
@@ -143,7 +144,7 @@ impl Store {
                     ReplicatedKey::Report(id) => {
                         transaction.execute("UPDATE report SET told = 1 WHERE id = ?1", [id])
                     }
-                    ReplicatedKey::Request(cluster, number, at) => transaction.execute(
+                    ReplicatedKey::PullRequest(cluster, number, at) => transaction.execute(
                         "UPDATE request SET told = 1 WHERE cluster = ?1 AND number = ?2 AND changed = ?3",
                         params![cluster, number, at],
                     ),
@@ -216,7 +217,7 @@ fn reports(connection: &Connection, limit: u32) -> Result<Vec<PendingRow>, Store
     Ok(pending)
 }
 
-fn requests(connection: &Connection, limit: u32) -> Result<Vec<PendingRow>, StoreError> {
+fn pull_requests(connection: &Connection, limit: u32) -> Result<Vec<PendingRow>, StoreError> {
     let mut statement = connection.prepare_cached(
         "SELECT cluster, number, changed, body FROM request WHERE told = 0 ORDER BY changed LIMIT ?1",
     )?;
@@ -226,13 +227,14 @@ fn requests(connection: &Connection, limit: u32) -> Result<Vec<PendingRow>, Stor
     let mut pending = Vec::new();
     for row in rows {
         let (name, number, at, body): (String, i64, i64, String) = row?;
-        let request: Option<PullRequestRecord> = serde_json::from_str(&body).ok();
-        let content = request
-            .map(|request| ReplicatedRow::Request(Box::new(ReplicatedRequest { at, request })));
+        let pull_request: Option<PullRequestRecord> = serde_json::from_str(&body).ok();
+        let content = pull_request.map(|pull_request| {
+            ReplicatedRow::PullRequest(Box::new(ReplicatedPullRequest { at, pull_request }))
+        });
         let cluster: Option<ClusterName> = name.parse().ok();
         pending.push(PendingRow {
             content: cluster.zip(content),
-            row: ReplicatedKey::Request(name, number, at),
+            row: ReplicatedKey::PullRequest(name, number, at),
         });
     }
     Ok(pending)

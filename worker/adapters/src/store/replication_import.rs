@@ -6,10 +6,10 @@ use jiff::Timestamp;
 use rusqlite::{Connection, OptionalExtension as _, params};
 use windlass_model::ids::ClusterName;
 
+use super::pull_requests::{self, PullRequestRecord};
 use super::replication_export::{
-    ReplicatedCluster, ReplicatedPreview, ReplicatedReport, ReplicatedRequest, ReplicatedRow,
+    ReplicatedCluster, ReplicatedPreview, ReplicatedPullRequest, ReplicatedReport, ReplicatedRow,
 };
-use super::requests::{self, PullRequestRecord};
 use super::{Store, StoreError, holds, previews, reports};
 
 impl Store {
@@ -27,7 +27,7 @@ impl Store {
             let name = cluster.as_str();
             match row {
                 ReplicatedRow::Report(row) => import_report(&transaction, &cluster, *row)?,
-                ReplicatedRow::Request(row) => import_request(&transaction, name, *row)?,
+                ReplicatedRow::PullRequest(row) => import_pull_request(&transaction, name, *row)?,
                 ReplicatedRow::Preview(row) => import_preview(&transaction, &cluster, *row)?,
                 ReplicatedRow::Cluster(row) => import_cluster(&transaction, name, row)?,
                 ReplicatedRow::Hold(row) => holds::merge(&transaction, name, &row, true)?,
@@ -75,34 +75,34 @@ fn import_preview(
     )?)
 }
 
-fn import_request(
+fn import_pull_request(
     connection: &Connection,
     cluster: &str,
-    replicated: ReplicatedRequest,
+    replicated: ReplicatedPullRequest,
 ) -> Result<(), StoreError> {
-    let ReplicatedRequest { at, request } = replicated;
-    let row = match requests::find(connection, cluster, request.number)? {
-        None => requests::RequestRow {
-            known: request,
+    let ReplicatedPullRequest { at, pull_request } = replicated;
+    let row = match pull_requests::find(connection, cluster, pull_request.number)? {
+        None => pull_requests::PullRequestRow {
+            known: pull_request,
             at,
             replicated: true,
         },
         Some(row) => {
             // If two workers wrote at the same time, the content decides, at every worker alike.
-            let is_newer = (at, serde_json::to_string(&request)?)
+            let is_newer = (at, serde_json::to_string(&pull_request)?)
                 > (row.at, serde_json::to_string(&row.known)?);
-            requests::RequestRow {
+            pull_requests::PullRequestRow {
                 at: row.at.max(at),
                 known: if is_newer {
-                    PullRequestRecord::joined(request, row.known)
+                    PullRequestRecord::joined(pull_request, row.known)
                 } else {
-                    PullRequestRecord::joined(row.known, request)
+                    PullRequestRecord::joined(row.known, pull_request)
                 },
                 replicated: row.replicated,
             }
         }
     };
-    requests::put(connection, cluster, row)
+    pull_requests::put(connection, cluster, row)
 }
 
 fn import_cluster(

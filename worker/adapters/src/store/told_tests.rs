@@ -3,12 +3,12 @@
 use jiff::Timestamp;
 use windlass_engine::outcome::Outcome;
 use windlass_model::ids::{ClusterName, Digest};
-use windlass_report::preview::{Preview, Request, Verdict};
+use windlass_report::preview::{Preview, PullRequest, Verdict};
 
 use super::Store;
+use super::pull_requests::{PullRequestPhase, PullRequestRecord};
 use super::replication_export::{PendingRow, ReplicatedRow};
 use super::reports::Report;
-use super::requests::{PullRequestRecord, RequestPhase};
 
 struct Two {
     _dir: tempfile::TempDir,
@@ -63,17 +63,17 @@ fn report(commit: &str) -> Report {
 }
 
 fn preview() -> Preview {
-    let request = Request {
+    let pull_request = PullRequest {
         number: 12,
         head: "head".to_owned(),
         base: "base".to_owned(),
         branch: "main".to_owned(),
     };
-    Preview::new(cluster(), request, Verdict::NoChange)
+    Preview::new(cluster(), pull_request, Verdict::NoChange)
 }
 
-async fn request(store: &Store) -> PullRequestRecord {
-    store.request(&cluster(), 12).await.unwrap().unwrap()
+async fn pull_request(store: &Store) -> PullRequestRecord {
+    store.pull_request(&cluster(), 12).await.unwrap().unwrap()
 }
 
 #[tokio::test]
@@ -151,22 +151,22 @@ async fn two_that_write_at_once_come_to_the_same_and_lose_nothing_that_was_typed
     let Two { _dir, a, b } = Two::new().await;
     let mut known = PullRequestRecord::new(12);
     known.preview = Some(preview());
-    a.remember_request(&cluster(), &known).await.unwrap();
+    a.remember_pull_request(&cluster(), &known).await.unwrap();
     give(&b, &take(&a).await).await;
 
-    let mut held = request(&a).await;
+    let mut held = pull_request(&a).await;
     (held.held, held.ruled) = (Some("alice".to_owned()), Some(40));
     held.answered.push(40);
-    a.remember_request(&cluster(), &held).await.unwrap();
-    let mut newer = request(&b).await;
+    a.remember_pull_request(&cluster(), &held).await.unwrap();
+    let mut newer = pull_request(&b).await;
     (newer.head, newer.heard) = ("newer".to_owned(), Some(41));
     newer.answered.push(39);
-    b.remember_request(&cluster(), &newer).await.unwrap();
+    b.remember_pull_request(&cluster(), &newer).await.unwrap();
     let (of_a, of_b) = (take(&a).await, take(&b).await);
     give(&a, &of_b).await;
     give(&b, &of_a).await;
 
-    let (at_a, at_b) = (request(&a).await, request(&b).await);
+    let (at_a, at_b) = (pull_request(&a).await, pull_request(&b).await);
     assert_eq!(at_a, at_b);
     assert_eq!(
         (at_a.held.as_deref(), at_a.ruled),
@@ -176,19 +176,21 @@ async fn two_that_write_at_once_come_to_the_same_and_lose_nothing_that_was_typed
 
     // A handler here that began before the row arrived does not undo it either.
     let mut stale = newer;
-    stale.stage = RequestPhase::Merged;
-    b.remember_request(&cluster(), &stale).await.unwrap();
-    let known = request(&b).await;
+    stale.stage = PullRequestPhase::Merged;
+    b.remember_pull_request(&cluster(), &stale).await.unwrap();
+    let known = pull_request(&b).await;
     assert_eq!(
         (known.held.as_deref(), known.stage),
-        (Some("alice"), RequestPhase::Merged)
+        (Some("alice"), PullRequestPhase::Merged)
     );
     let mut released = known;
     (released.held, released.ruled) = (None, Some(42));
-    b.remember_request(&cluster(), &released).await.unwrap();
+    b.remember_pull_request(&cluster(), &released)
+        .await
+        .unwrap();
     give(&a, &take(&b).await).await;
     give(&a, &of_a).await;
-    assert_eq!(request(&a).await.held, None);
+    assert_eq!(pull_request(&a).await.held, None);
 }
 
 #[tokio::test]
@@ -197,12 +199,12 @@ async fn what_is_known_from_the_comment_alone_does_not_take_the_place_of_the_pre
     let mut known = PullRequestRecord::new(12);
     let full = preview();
     known.preview = Some(full.clone());
-    a.remember_request(&cluster(), &known).await.unwrap();
+    a.remember_pull_request(&cluster(), &known).await.unwrap();
     let mut brief = preview();
     brief.verdict = Verdict::Checking;
     known.preview = Some(brief);
-    a.remember_request(&cluster(), &known).await.unwrap();
-    assert_eq!(request(&a).await.preview, Some(full));
+    a.remember_pull_request(&cluster(), &known).await.unwrap();
+    assert_eq!(pull_request(&a).await.preview, Some(full));
 }
 
 #[tokio::test]
@@ -210,7 +212,7 @@ async fn whoever_asks_is_told_everything_once_more_and_old_databases_are_told_to
     let dir = tempfile::tempdir().unwrap();
     let a = Store::open(&dir.path().join("a.db")).unwrap();
     a.add_report(report("one")).await.unwrap();
-    a.remember_request(&cluster(), &PullRequestRecord::new(12))
+    a.remember_pull_request(&cluster(), &PullRequestRecord::new(12))
         .await
         .unwrap();
     a.worker().await.unwrap();

@@ -1,5 +1,5 @@
-//! Judges the requests that a commit merges: whether each was reviewed as it would be rolled, is
-//! held, or was released.
+//! Judges the pull requests that a commit merges: whether each was reviewed as it would be rolled,
+//! is held, or was released.
 
 use windlass_model::codes::plan as codes;
 use windlass_model::finding::{Finding, Findings};
@@ -8,10 +8,10 @@ use windlass_model::model::OnDivergence;
 use windlass_model::reason::ReviewBlock;
 use windlass_model::release::Reviewable;
 
-/// A request whose merge the nodes do not hold yet.
+/// A pull request whose merge the nodes do not hold yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Merge {
-    pub request: u64,
+    pub pull_request: u64,
     /// What its comment showed last; `None` where its preview did not finish.
     pub reviewed: Option<Reviewable>,
     /// What the branch contained after its merge, if more commits followed.
@@ -24,8 +24,8 @@ pub struct Merge {
 
 impl Merge {
     /// Whether its own review showed what is to be rolled, or what the branch contained after its
-    /// merge. The review of another request does not count: its reviewers did not answer for this
-    /// one.
+    /// merge. The review of another pull request does not count: its reviewers did not answer for
+    /// this one.
     pub fn is_reviewed(&self, now: &Reviewable) -> bool {
         self.reviewed.is_some_and(|reviewed| {
             reviewed.is(now) || self.merged.is_some_and(|merged| reviewed.is(&merged))
@@ -36,26 +36,28 @@ impl Merge {
 /// What was reviewed, held and released for one commit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReviewState {
-    /// Commits that were pushed without a request are not among them, and need no review.
+    /// Commits that were pushed without a pull request are not among them, and need no review.
     pub merges: Vec<Merge>,
     /// What a person who may merge released, whatever was reviewed.
     pub released: Option<Digest>,
 }
 
 impl ReviewState {
-    /// The requests without a review of what would be rolled.
+    /// The pull requests without a review of what would be rolled.
     pub fn unreviewed(&self, now: &Reviewable) -> Vec<&Merge> {
         let merges = self.merges.iter();
         merges.filter(|merge| !merge.is_reviewed(now)).collect()
     }
 
-    /// Whether these findings say that this very request waits to be released.
-    pub fn waits(findings: &Findings, request: u64) -> bool {
+    /// Whether these findings say that this very pull request waits to be released.
+    pub fn waits(findings: &Findings, pull_request: u64) -> bool {
         findings
             .iter()
             .filter(|found| found.code == codes::DIVERGED)
             .any(|found| match ReviewBlock::parse(&found.message) {
-                Some(ReviewBlock::Diverged { requests }) => requests.contains(&request),
+                Some(ReviewBlock::Diverged { pull_requests }) => {
+                    pull_requests.contains(&pull_request)
+                }
                 _ => false,
             })
     }
@@ -65,8 +67,8 @@ impl ReviewState {
         let mut findings = Findings::default();
         for merge in &self.merges {
             if let Some(by) = &merge.held {
-                let request = merge.request;
-                let message = ReviewBlock::Held { request, by }.to_string();
+                let pull_request = merge.pull_request;
+                let message = ReviewBlock::Held { pull_request, by }.to_string();
                 let hint = "comment `windlass release` in the pull request when it may be rolled";
                 findings.push(Finding::error(codes::HELD, message).hint(hint));
             }
@@ -79,11 +81,11 @@ impl ReviewState {
         }
         let waiting = self.unreviewed(now).into_iter();
         let waiting = waiting.filter(|merge| !merge.released);
-        let requests: Vec<u64> = waiting.map(|merge| merge.request).collect();
-        if requests.is_empty() {
+        let pull_requests: Vec<u64> = waiting.map(|merge| merge.pull_request).collect();
+        if pull_requests.is_empty() {
             return findings;
         }
-        let message = ReviewBlock::Diverged { requests }.to_string();
+        let message = ReviewBlock::Diverged { pull_requests }.to_string();
         findings.push(match policy {
             OnDivergence::Roll => Finding::warning(codes::DIVERGED, message),
             OnDivergence::Wait => Finding::error(codes::DIVERGED, message).hint(
@@ -106,9 +108,9 @@ mod tests {
         }
     }
 
-    fn merge(request: u64, reviewed: Option<&str>) -> Merge {
+    fn merge(pull_request: u64, reviewed: Option<&str>) -> Merge {
         Merge {
-            request,
+            pull_request,
             reviewed: reviewed.map(|files| shown(files, "reload")),
             merged: None,
             released: false,
@@ -135,12 +137,12 @@ mod tests {
     }
 
     #[test]
-    fn a_push_past_all_requests_is_not_asked_about() {
+    fn a_push_past_all_pull_requests_is_not_asked_about() {
         assert!(codes(&ReviewState::default(), OnDivergence::Wait).is_empty());
     }
 
     #[test]
-    fn the_review_of_one_request_does_not_stand_for_another() {
+    fn the_review_of_one_pull_request_does_not_stand_for_another() {
         let message = "merging request 1 rolls something else than was reviewed";
         let both = vec![merge(1, Some("old")), merge(2, Some("new"))];
         assert_eq!(waits(both), [message]);
@@ -173,8 +175,12 @@ mod tests {
             released: None,
         };
         let findings = state.findings(&shown("new", "reload"), OnDivergence::Wait);
-        for (request, waits) in [(1, true), (12, true), (3, true), (2, false), (13, false)] {
-            assert_eq!(ReviewState::waits(&findings, request), waits, "{request}");
+        for (pull_request, waits) in [(1, true), (12, true), (3, true), (2, false), (13, false)] {
+            assert_eq!(
+                ReviewState::waits(&findings, pull_request),
+                waits,
+                "{pull_request}"
+            );
         }
     }
 

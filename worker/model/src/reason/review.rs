@@ -11,23 +11,23 @@ const DIVERGED: &str = " rolls something else than was reviewed";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReviewBlock<'a> {
-    Held { request: u64, by: &'a str },
-    Diverged { requests: Vec<u64> },
+    Held { pull_request: u64, by: &'a str },
+    Diverged { pull_requests: Vec<u64> },
 }
 
 impl<'a> ReviewBlock<'a> {
     pub fn parse(text: &'a str) -> Option<Self> {
         if let Some(rest) = text.strip_prefix(MERGING) {
             let (numbers, _) = rest.split_once(" rolls ")?;
-            let requests = numbers.split(", ").map(|number| number.parse().ok());
+            let pull_requests = numbers.split(", ").map(|number| number.parse().ok());
             return Some(Self::Diverged {
-                requests: requests.collect::<Option<_>>()?,
+                pull_requests: pull_requests.collect::<Option<_>>()?,
             });
         }
         let rest = text.strip_prefix(REQUEST)?;
         let (number, rest) = rest.split_at(rest.find(' ')?);
         Some(Self::Held {
-            request: number.parse().ok()?,
+            pull_request: number.parse().ok()?,
             by: rest
                 .strip_prefix(ON_HOLD)
                 .or_else(|| rest.strip_prefix(HELD))?,
@@ -38,9 +38,9 @@ impl<'a> ReviewBlock<'a> {
 impl fmt::Display for ReviewBlock<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Held { request, by } => write!(f, "{REQUEST}{request}{ON_HOLD}{by}"),
-            Self::Diverged { requests } => {
-                let numbers: Vec<String> = requests.iter().map(u64::to_string).collect();
+            Self::Held { pull_request, by } => write!(f, "{REQUEST}{pull_request}{ON_HOLD}{by}"),
+            Self::Diverged { pull_requests } => {
+                let numbers: Vec<String> = pull_requests.iter().map(u64::to_string).collect();
                 write!(f, "{MERGING}{}{DIVERGED}", numbers.join(", "))
             }
         }

@@ -95,11 +95,11 @@ fn output_is_found_after_every_ending() {
 #[test]
 fn review_blocks_skips_and_advice_read_back() {
     let held = ReviewBlock::Held {
-        request: 7,
+        pull_request: 7,
         by: "a is held by b",
     };
     let diverged = ReviewBlock::Diverged {
-        requests: vec![7, 12],
+        pull_requests: vec![7, 12],
     };
     for block in [&held, &diverged] {
         assert_eq!(ReviewBlock::parse(&block.to_string()).as_ref(), Some(block));

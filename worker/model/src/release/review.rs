@@ -39,7 +39,7 @@ impl Reviewable {
 
 impl Bundle {
     /// The digest of all that a review shows, so without the contents of secret files. It is the
-    /// same for a request that was rendered without the secrets and for what its merge rolls.
+    /// same for a pull request that was rendered without the secrets and for what its merge rolls.
     pub fn reviewed(&self) -> Reviewed {
         let secret = Digest::of(b"secret");
         let releases = self.releases.iter().map(|(node, release)| {

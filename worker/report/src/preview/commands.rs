@@ -1,5 +1,5 @@
-//! Shows the commands and gates of a roll, and those that a request changes. Their names come from
-//! the request.
+//! Shows the commands and gates of a roll, and those that a pull request changes. Their names come
+//! from the request.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

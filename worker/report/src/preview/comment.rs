@@ -1,6 +1,6 @@
-//! Writes the one comment that a request gets for a cluster. First what the merge does and what a
-//! person must do, which mails and telephones show; then what changes for the outside; folded below
-//! it the details. What exceeds the forge's limit is left out from the end.
+//! Writes the one comment that a pull request gets for a cluster. First what the merge does and
+//! what a person must do, which mails and telephones show; then what changes for the outside;
+//! folded below it the details. What exceeds the forge's limit is left out from the end.
 
 use windlass_engine::effects::PublicChange;
 use windlass_model::finding::Severity;
@@ -40,7 +40,7 @@ pub fn comment(preview: &Preview, limits: &CommentLimits) -> String {
     let turns = commands::turns(preview).filter(|_| is_good);
     let parts = [findings].into_iter().chain(changes).chain([turns]);
     let place = error.and_then(|error| error.finding.at.as_ref());
-    let place = place.and_then(|at| source_link(at, &preview.request.head, limits));
+    let place = place.and_then(|at| source_link(at, &preview.pull_request.head, limits));
     let place = place.map(|link| format!("{link}\n\n"));
     let error = error.map(|error| fence("text", error.text.lines()));
     let blocks = [place, error, outside, open, built_in_changes(preview)]
@@ -65,7 +65,7 @@ pub fn comment_waiting(last: &Preview, newer: &str, limits: &CommentLimits) -> S
     let headline = Text::fill(words, [short_commit(newer)]);
     let until = Text::fill(
         "Until then, this is about {}:",
-        [short_commit(&last.request.head)],
+        [short_commit(&last.pull_request.head)],
     );
     let line = bold(&last.cluster, &headline, limits);
     let line = format!("{line} {}\n\n", first(&until));
@@ -75,7 +75,7 @@ pub fn comment_waiting(last: &Preview, newer: &str, limits: &CommentLimits) -> S
     }
 }
 
-/// Why a request that was not merged gets no more previews.
+/// Why a pull request that was not merged gets no more previews.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClosedReason {
     Closed,
@@ -92,7 +92,7 @@ impl ClosedReason {
     }
 }
 
-/// Replaces the comment of such a request. The status stays: it belongs to the commit, which
+/// Replaces the comment of such a pull request. The status stays: it belongs to the commit, which
 /// another request may share.
 pub fn closed_comment(cluster: &ClusterName, why: ClosedReason, limits: &CommentLimits) -> String {
     let first = bold(cluster, &why.describe().into(), limits);
@@ -228,7 +228,7 @@ fn foot(page: Option<&str>, reviewed: &Preview, options: &[Step]) -> String {
 
 /// `None` if there was nothing to check, or the preview did not come so far.
 fn checked_commit(preview: &Preview) -> Option<String> {
-    let request = &preview.request;
+    let pull_request = &preview.pull_request;
     let is_checked = match preview.verdict {
         Verdict::Checking => preview.bundle.is_some(),
         Verdict::Conflicted { .. }
@@ -237,8 +237,11 @@ fn checked_commit(preview: &Preview) -> Option<String> {
         | Verdict::Failed { .. } => false,
         _ => true,
     };
-    (is_checked && !request.head.is_empty()).then(|| {
-        let (head, branch) = (code(short_commit(&request.head)), code(&request.branch));
+    (is_checked && !pull_request.head.is_empty()).then(|| {
+        let (head, branch) = (
+            code(short_commit(&pull_request.head)),
+            code(&pull_request.branch),
+        );
         format!("Checked {head} on top of {branch}.")
     })
 }

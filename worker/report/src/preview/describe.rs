@@ -10,7 +10,7 @@ use super::verdict::counted;
 use super::{Radius, Roll, TurnWords};
 
 impl Roll {
-    /// `base` and `target`: what the commit that the nodes hold defines, and what the request
+    /// `base` and `target`: what the commit that the nodes hold defines, and what the pull request
     /// would.
     pub fn from_plan(plan: &Plan, base: Option<&Inventory>, target: &Inventory) -> Self {
         let mut turns = Vec::new();

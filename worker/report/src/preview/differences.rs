@@ -40,7 +40,7 @@ pub(super) fn in_conflict(preview: &Preview) -> Vec<String> {
     if preview.conflicts.is_empty() {
         return Vec::new();
     }
-    let legend = text(&conflict::legend(&preview.request.branch));
+    let legend = text(&conflict::legend(&preview.pull_request.branch));
     let files = preview.conflicts.iter().map(|file| {
         let lines = file.lines.iter().map(String::as_str);
         format!("{}\n\n{}", text(&file.title()), fence("diff", lines))

@@ -1,4 +1,4 @@
-//! Says how the plan after a merge differs from what its request showed before.
+//! Says how the plan after a merge differs from what its pull request showed before.
 
 use std::collections::BTreeSet;
 

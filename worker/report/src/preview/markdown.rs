@@ -1,6 +1,6 @@
-//! Writes Markdown with hostile text. Text of a request is always in code spans or fences, where no
-//! forge makes mentions, links, images, references to issues or HTML. The delimiters are longer
-//! than any in the text, so that it cannot end the code early. No line begins with text of a
+//! Writes Markdown with hostile text. Text of a pull request is always in code spans or fences,
+//! where no forge makes mentions, links, images, references to issues or HTML. The delimiters are
+//! longer than any in the text, so that it cannot end the code early. No line begins with text of a
 //! request, because forges read commands there.
 
 use super::marks::HIDDEN;

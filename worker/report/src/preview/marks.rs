@@ -1,5 +1,5 @@
 //! The hidden lines of our comments. A comment's differences can contain a line that looks like
-//! one, so a hidden line counts only where no text of a request can stand.
+//! one, so a hidden line counts only where no text of a pull request can stand.
 
 use std::fmt::Write as _;
 
@@ -53,8 +53,8 @@ fn opening(cluster: &ClusterName) -> String {
     format!("{HIDDEN}{cluster}/looked ")
 }
 
-/// The hidden line below the comment's marker. From it a worker without any record of the request
-/// knows which commits were previewed, and what was reviewed.
+/// The hidden line below the comment's marker. From it a worker without any record of the pull
+/// request knows which commits were previewed, and what was reviewed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CommentMetadata {
     pub head: String,
@@ -73,8 +73,8 @@ pub struct CommentMetadata {
 impl CommentMetadata {
     pub(super) fn of(preview: &Preview) -> Self {
         Self {
-            head: preview.request.head.clone(),
-            base: preview.request.base.clone(),
+            head: preview.pull_request.head.clone(),
+            base: preview.pull_request.base.clone(),
             bundle: preview.bundle,
             whole: preview.whole,
             ..Self::default()

@@ -112,7 +112,7 @@ fn look_first(failure: &RollFailure) -> Option<Step> {
 
 /// The first words for a merge, or for a commit that may have been pushed directly.
 fn opening(after: &PostMerge<'_>, merged: &str, pushed: &str) -> Text {
-    match after.reviewed.request.number {
+    match after.reviewed.pull_request.number {
         0 => pushed.into(),
         _ => merged.into(),
     }

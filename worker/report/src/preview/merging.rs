@@ -1,4 +1,4 @@
-//! Says what merging a request does, and what a person must do or know before.
+//! Says what merging a pull request does, and what a person must do or know before.
 
 use windlass_engine::effects::SitePort;
 use windlass_model::codes::Code;
@@ -24,7 +24,7 @@ pub fn describe_merge(preview: &Preview, limits: &CommentLimits) -> Message {
         Verdict::NoChange | Verdict::WouldChange { .. } => good(preview, limits),
         Verdict::Refused => refused(preview, limits),
         Verdict::Conflicted { files } => {
-            let branch = &preview.request.branch;
+            let branch = &preview.pull_request.branch;
             let was = verb(files.len(), " were", " was");
             let files = Text::list(files, MOST).words(was);
             let headline = Text::from("Cannot be merged: ").join(files);
@@ -39,7 +39,7 @@ pub fn describe_merge(preview: &Preview, limits: &CommentLimits) -> Message {
                 [why.as_str(), "windlass doctor"],
             )),
         Verdict::Withheld { why } => {
-            let head = short_commit(&preview.request.head);
+            let head = short_commit(&preview.pull_request.head);
             let typed = limits.typed("preview", &preview.cluster);
             let advice = "Review it first: then comment {} (needs merge permission). That checks {} and no later commit.";
             message("Not checked until someone with merge permission requests it.")
@@ -54,9 +54,9 @@ pub fn describe_merge(preview: &Preview, limits: &CommentLimits) -> Message {
     }
 }
 
-/// The first sentence as if nobody held the request.
+/// The first sentence as if nobody held the pull request.
 pub(super) fn unheld(preview: &Preview) -> Text {
-    let branch = &preview.request.branch;
+    let branch = &preview.pull_request.branch;
     match &preview.blocked {
         _ if preview.broken.is_some() => {
             Text::fill("Merging repairs {}, which is broken.", [branch])
@@ -66,7 +66,8 @@ pub(super) fn unheld(preview: &Preview) -> Text {
     }
 }
 
-/// "Rollouts have stopped, not because of this request: `/etc/motd` on vps1 was changed by hand."
+/// "Rollouts have stopped, not because of this pull request: `/etc/motd` on vps1 was changed by
+/// hand."
 fn stopped(blocked: &Blocked) -> Text {
     let why = match &blocked.finding {
         Some(finding) => reason(finding),
@@ -198,7 +199,7 @@ fn of_branch(preview: &Preview, is_told: bool) -> Vec<Step> {
     let mut texts: Vec<Text> = Vec::new();
     if let Some(why) = &preview.broken {
         let words = "{} is broken without this pull request: {}";
-        texts.push(Text::fill(words, [&preview.request.branch, why]));
+        texts.push(Text::fill(words, [&preview.pull_request.branch, why]));
     }
     if let Some(blocked) = &preview.blocked {
         texts.extend((!is_told).then(|| stopped(blocked)));

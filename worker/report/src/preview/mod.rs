@@ -1,6 +1,6 @@
-//! What merging a request would do, as one value: the verdict, the findings, the roll in words and
-//! the differences. The worker's `preview/runner` makes it, and publishes it as a comment, a commit
-//! status and a page. Text that comes from the request is hostile: it is escaped where it is
+//! What merging a pull request would do, as one value: the verdict, the findings, the roll in words
+//! and the differences. The worker's `preview/runner` makes it, and publishes it as a comment, a
+//! commit status and a page. Text that comes from the request is hostile: it is escaped where it is
 //! written, not here.
 
 pub mod built_in;
@@ -62,9 +62,10 @@ pub use status::{
 };
 pub use verdict::counted;
 
-/// A request of a forge (pull request, merge request), as it was looked at.
+/// A pull request (at GitLab, a merge request), as it was previewed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Request {
+#[serde(rename = "Request")]
+pub struct PullRequest {
     pub number: u64,
     /// The commit that is asked to be merged.
     pub head: String,
@@ -73,11 +74,12 @@ pub struct Request {
     pub branch: String,
 }
 
-/// What merging a request would do to one cluster.
+/// What merging a pull request would do to one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Preview {
     pub cluster: ClusterName,
-    pub request: Request,
+    #[serde(rename = "request")]
+    pub pull_request: PullRequest,
     /// The tree that merging gives; what is previewed is this, not the head alone.
     pub tree: Option<String>,
     /// Identifies what every node would hold: merging rolls this, or says why not.
@@ -109,7 +111,7 @@ pub struct Preview {
     /// Files whose difference was not kept.
     #[serde(default)]
     pub left_out: usize,
-    /// Address of the full preview; the worker's own, never of the request.
+    /// Address of the full preview; the worker's own, never of the pull request.
     pub page: Option<String>,
     /// Who holds it: merging rolls nothing until someone releases it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -128,7 +130,7 @@ pub struct Preview {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Blocked {
     pub why: String,
-    /// The request whose merge could not be rolled first, where that is known.
+    /// The pull request whose merge could not be rolled first, where that is known.
     pub since: Option<u64>,
     /// The error, where it is the only one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -152,7 +154,7 @@ pub enum Verdict {
     Conflicted {
         files: Vec<String>,
     },
-    /// Nothing of the request was run, because this worker has no working sandbox.
+    /// Nothing of the pull request was run, because this worker has no working sandbox.
     NotRun {
         why: String,
     },
@@ -227,10 +229,10 @@ pub struct Radius {
 
 impl Preview {
     /// With nothing known yet.
-    pub fn new(cluster: ClusterName, request: Request, verdict: Verdict) -> Self {
+    pub fn new(cluster: ClusterName, pull_request: PullRequest, verdict: Verdict) -> Self {
         Self {
             cluster,
-            request,
+            pull_request,
             tree: None,
             bundle: None,
             whole: None,
@@ -312,7 +314,7 @@ impl Public for RenderedFinding {
 impl RenderedFinding {
     pub fn from_finding(finding: &Finding, snapshot: &Snapshot) -> Self {
         let mut finding = finding.public();
-        // People who read a request comment there, and have no shell on the worker.
+        // People who read a pull request comment there, and have no shell on the worker.
         let hint = finding.hint.as_mut();
         if let Some(hint) = hint.filter(|_| finding.code == QUARANTINED) {
             *hint = hint.replace(RETRIED, "comment `windlass retry`");

@@ -54,12 +54,12 @@ pub enum Sequel {
 pub struct Culprit {
     pub commit: String,
     /// The pull request that it merges.
-    pub request: Option<u64>,
+    pub pull_request: Option<u64>,
 }
 
 impl std::fmt::Display for Culprit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.request {
+        match self.pull_request {
             Some(number) => write!(f, "pull request {number}"),
             None => write!(f, "commit {}", short_commit(&self.commit)),
         }
@@ -99,11 +99,11 @@ fn is_refused_for(outcome: &Outcome, codes: &[Code]) -> bool {
 /// What a good merge waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum WaitsFor<'a> {
-    /// The person who holds this request.
+    /// The person who holds this pull request.
     Holder(&'a str),
     /// Somebody who reads what was not reviewed in it, and releases that.
     Review,
-    /// Another request, which is held or not reviewed; the finding's words.
+    /// Another pull request, which is held or not reviewed; the finding's words.
     Other(&'a str),
 }
 
@@ -115,7 +115,7 @@ impl<'a> WaitsFor<'a> {
         if !waits(after.outcome) {
             return None;
         }
-        let number = after.reviewed.request.number;
+        let number = after.reviewed.pull_request.number;
         let mut held = findings.iter().filter(|found| found.code == HELD);
         if let Some(holder) = held.clone().find_map(|found| holder(found, number)) {
             return Some(Self::Holder(holder));
@@ -129,13 +129,13 @@ impl<'a> WaitsFor<'a> {
     }
 }
 
-/// Who holds this very request.
-fn holder(held: &Finding, request: u64) -> Option<&str> {
+/// Who holds this very pull request.
+fn holder(held: &Finding, pull_request: u64) -> Option<&str> {
     match ReviewBlock::parse(&held.message)? {
         ReviewBlock::Held {
-            request: number,
+            pull_request: number,
             by,
-        } if number == request => Some(by),
+        } if number == pull_request => Some(by),
         _ => None,
     }
 }

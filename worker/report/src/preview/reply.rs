@@ -13,8 +13,8 @@ pub fn reply(cluster: &ClusterName, comment: u64, words: &str) -> String {
 }
 
 /// The comment that this one answers. Call it only for our own comments, because anyone can write
-/// the hidden line. Ours may contain text of a request too, but not in the last line, and only that
-/// is read.
+/// the hidden line. Ours may contain text of a pull request too, but not in the last line, and only
+/// that is read.
 pub fn answered_comment(text: &str, cluster: &ClusterName) -> Option<u64> {
     let last = text.trim_end().lines().next_back()?;
     let number = last.strip_prefix(&opening(cluster))?.strip_suffix(" -->")?;

@@ -7,7 +7,7 @@ use super::limits::{CommentLimits, ForgeKind};
 use super::markdown::{code, link};
 
 /// "[`cluster.yaml`, line 39](<https://…#L39>)"; `None` where the project's address is not known, or
-/// the request could lead the link elsewhere.
+/// the pull request could lead the link elsewhere.
 pub(super) fn source_link(at: &Location, commit: &str, limits: &CommentLimits) -> Option<String> {
     let project = limits.project.as_ref()?;
     let path = match limits.folder.as_str() {

@@ -23,7 +23,7 @@ const LONGEST: usize = 140;
 pub enum CommitState {
     Pending,
     Success,
-    /// The request is not good.
+    /// The pull request is not good.
     Failure,
     /// Windlass could not tell, or a person must act.
     Error,
@@ -107,7 +107,7 @@ fn verdict(preview: &Preview) -> String {
             )
         }
         Verdict::Conflicted { files } => {
-            let branch = clean(&preview.request.branch);
+            let branch = clean(&preview.pull_request.branch);
             let files = Text::list(files, files.len()).plain();
             format!("in conflict with {branch}: {files}")
         }

@@ -1,4 +1,4 @@
-//! What the sentences about a request have in common.
+//! What the sentences about a pull request have in common.
 
 use std::collections::BTreeSet;
 

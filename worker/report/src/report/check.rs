@@ -95,8 +95,8 @@ fn rejection(bundle: Option<&Bundle>, rejected: &[&Finding]) -> Text {
     }
 }
 
-/// The owner's line as the comment under a request names it. Where only the template is known, the
-/// rendered file says more.
+/// The owner's line as the comment under a pull request names it. Where only the template is known,
+/// the rendered file says more.
 fn rejected_place(error: &Finding) -> Option<String> {
     let rendered = error.excerpt.as_ref().map(|excerpt| excerpt.path.clone());
     match &error.at {

@@ -1,4 +1,4 @@
-//! Shows where a file cannot be merged: the lines of the branch beside those of the request.
+//! Shows where a file cannot be merged: the lines of the branch beside those of the pull request.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,22 +17,22 @@ const LONGEST_LINE: usize = 200;
 /// Stands for what is left out.
 const MORE: &str = "…";
 
-/// The lines of a file that branch and request changed in different ways.
+/// The lines of a file that branch and pull request changed in different ways.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConflictDiff {
     pub file: String,
     /// Where the first of them stands once the rest is merged.
     pub line: usize,
-    /// `-` is the branch, `+` the request; `@@` stands between two places.
+    /// `-` is the branch, `+` the pull request; `@@` stands between two places.
     pub lines: Vec<String>,
 }
 
 impl ConflictDiff {
     /// Compares two versions that differ only where they are in conflict. `None` if they are equal.
-    pub fn between(file: String, branch: &str, request: &str) -> Option<Self> {
+    pub fn between(file: String, branch: &str, pull_request: &str) -> Option<Self> {
         let diff = TextDiff::configure()
             .timeout(LONGEST)
-            .diff_lines(branch, request);
+            .diff_lines(branch, pull_request);
         let places = || diff.ops().iter().filter(|op| op.tag() != DiffTag::Equal);
         let line = places().next()?.old_range().start + 1;
         let mut lines: Vec<String> = Vec::new();
@@ -97,8 +97,8 @@ pub fn text(conflicts: &[ConflictDiff], branch: &str, layout: &Layout) -> String
 mod tests {
     use super::*;
 
-    fn between(branch: &str, request: &str) -> Option<ConflictDiff> {
-        ConflictDiff::between("sites/blog.yaml".to_owned(), branch, request)
+    fn between(branch: &str, pull_request: &str) -> Option<ConflictDiff> {
+        ConflictDiff::between("sites/blog.yaml".to_owned(), branch, pull_request)
     }
 
     #[test]

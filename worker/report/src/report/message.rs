@@ -1,4 +1,4 @@
-//! What people read, as data. Terminal, comment, page and notification write the same sentences,
+//! What people read, as data. Terminal, comment, web UI and notification write the same sentences,
 //! each in its own way, so that they cannot disagree.
 
 use super::escape::clean;

@@ -14,7 +14,7 @@ use super::{AcmeConfig, ClusterConfig, Config, RepositoryConfig};
 pub(super) fn findings(config: &Config, file: &str) -> Findings {
     let mut findings = Findings::default();
     check_worker(config, file, &mut findings);
-    check_page(config, file, &mut findings);
+    check_web_ui(config, file, &mut findings);
     if let Some(notify) = &config.notify {
         super::notify::check(notify, file, &mut findings);
     }
@@ -86,15 +86,15 @@ fn check_worker(config: &Config, file: &str, findings: &mut Findings) {
     }
 }
 
-fn check_page(config: &Config, file: &str, findings: &mut Findings) {
-    let Some(page) = &config.page else { return };
+fn check_web_ui(config: &Config, file: &str, findings: &mut Findings) {
+    let Some(web_ui) = &config.web_ui else { return };
     let unheard = config.listen.is_none().then_some((
         "the web UI has no address to listen on",
         "add `listen: 127.0.0.1:8320`, or remove `page`",
     ));
-    if let Some((message, hint)) = unheard.or_else(|| page.mistake()) {
+    if let Some((message, hint)) = unheard.or_else(|| web_ui.mistake()) {
         let finding = Finding::error(codes::CONFIG_API, message);
-        findings.push(finding.at(page.location(file)).hint(hint));
+        findings.push(finding.at(web_ui.location(file)).hint(hint));
     }
 }
 

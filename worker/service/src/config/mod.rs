@@ -5,18 +5,18 @@
 mod check;
 mod forge;
 mod notify;
-mod page;
 mod paths;
 mod read;
 mod types;
+mod web_ui;
 
 pub use forge::{ForgeConfig, PreviewsConfig, PreviewsFrom};
 pub(crate) use notify::check_notify;
 pub use notify::{HeartbeatConfig, NotifyConfig};
-pub use page::{PageConfig, ProxyAddress};
 pub use paths::{CREDENTIALS, SERVICE_CONFIG, SERVICE_CREDENTIALS};
 pub use read::{ConfigError, read};
 pub use types::{
     AcmeConfig, ApiConfig, BrokerConfig, ClusterConfig, Config, HookConfig, LogConfig, LogFormat,
     RepositoryConfig, SshConfig,
 };
+pub use web_ui::{ProxyAddress, WebUiConfig};

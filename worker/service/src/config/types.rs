@@ -11,7 +11,7 @@ use windlass_model::model::scalars::Seconds;
 use windlass_model::yaml::At;
 
 use super::notify::NotifyConfig;
-use super::{ForgeConfig, PageConfig};
+use super::{ForgeConfig, WebUiConfig};
 
 /// The configuration of `windlass worker`. Paths are relative to the file's folder, and may start
 /// with `$CREDENTIALS_DIRECTORY/`.
@@ -33,7 +33,8 @@ pub struct Config {
     /// Enables API calls that change something. Default: read-only.
     pub api: Option<At<ApiConfig>>,
     /// Lets a proxy authenticate users of the web UI. Default: sign-in with the API token.
-    pub page: Option<At<PageConfig>>,
+    #[serde(rename = "page")]
+    pub web_ui: Option<At<WebUiConfig>>,
     /// The SSH key for the nodes.
     #[serde(default)]
     pub ssh: SshConfig,

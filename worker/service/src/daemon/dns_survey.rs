@@ -1,4 +1,4 @@
-//! Notes for the page where the sites' names lead in public DNS. Nothing is decided by it.
+//! Notes for the web UI where the sites' names lead in public DNS. Nothing is decided by it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

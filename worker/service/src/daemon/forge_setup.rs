@@ -38,7 +38,7 @@ pub async fn check(config: &Config, cluster: &ClusterName, wanted: Use) -> anyho
         }
     };
     let branch = &cluster.repository.branch;
-    if let Err(error) = client.open_requests(branch).await {
+    if let Err(error) = client.open_pull_requests(branch).await {
         let headline =
             "The token of {} cannot read the pull requests of {}: no previews, no commands.";
         let headline = Text::fill(headline, [&me.login, project]);
@@ -99,7 +99,7 @@ fn unusable(headline: Text, forge: &ForgeConfig, error: &ForgeError) -> Message 
 }
 
 /// Where a new token goes. systemd gives the worker a copy when it starts; any other file is read
-/// for each request.
+/// for each pull request.
 fn stored(forge: &ForgeConfig) -> Step {
     let file = &forge.token_file;
     let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");

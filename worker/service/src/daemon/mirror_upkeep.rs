@@ -30,7 +30,7 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(600);
 
 pub(super) struct MirrorUpkeep {
     deployer: Arc<DeployHandler<SshFleet>>,
-    requests: PathBuf,
+    pull_request_mirror: PathBuf,
     /// At the last upkeep.
     seen: MirrorUse,
     due: Instant,
@@ -63,7 +63,7 @@ impl MirrorUpkeep {
     ) -> Self {
         Self {
             deployer: Arc::clone(deployer),
-            requests: certificates::mirror_dir(config, cluster, "-requests"),
+            pull_request_mirror: certificates::mirror_dir(config, cluster, "-requests"),
             seen: MirrorUse::default(),
             due: Instant::now() + IDLE_INTERVAL,
         }
@@ -105,7 +105,7 @@ impl PeriodicTask for MirrorUpkeep {
             tokio::task::spawn_blocking(move || stored_sources::mark_running(&mirror, &trees))
                 .await??;
         }
-        for mirror in [source.mirror_dir(), self.requests.clone()] {
+        for mirror in [source.mirror_dir(), self.pull_request_mirror.clone()] {
             if mirror.join("HEAD").exists() {
                 repack(&mirror).await?;
             }

@@ -26,7 +26,7 @@ use crate::preview::read_only_fleet::SshReadOnlyFleet;
 use crate::preview::sandbox_parent::SandboxedRenderer;
 use crate::preview::setup::PreviewRunner;
 use crate::pull_request::handler::PullRequestHandler;
-use crate::pull_request::merged_requests::ForgeMergedRequests;
+use crate::pull_request::merged_pull_requests::ForgeMergedPullRequests;
 use crate::pull_request::poller::{ClusterHandler, Poller};
 use crate::pull_request::preview_policy::{PreviewPolicy, Who};
 
@@ -55,7 +55,7 @@ pub(super) fn start_pull_requests<F>(
     let Some(forge) = &cluster.forge else {
         return Ok(None);
     };
-    let handler = Arc::new(request_handler(
+    let handler = Arc::new(pull_request_handler(
         config,
         (cluster, forge),
         built_in,
@@ -63,7 +63,7 @@ pub(super) fn start_pull_requests<F>(
         queue,
     )?);
     let reviewer = Reviewer(Arc::clone(&handler));
-    handlers.on(&cluster.name, EventKind::Request, reviewer);
+    handlers.on(&cluster.name, EventKind::PullRequest, reviewer);
     Ok(Some(Poller {
         queue: queue.clone(),
         handler,
@@ -73,7 +73,7 @@ pub(super) fn start_pull_requests<F>(
     }))
 }
 
-fn request_handler<F>(
+fn pull_request_handler<F>(
     config: &Config,
     (cluster, forge): (&ClusterConfig, &ForgeConfig),
     built_in: &Arc<dyn BuiltInComponents>,
@@ -145,7 +145,7 @@ pub(super) fn review(
     let Some(forge) = &cluster.forge else {
         return Ok(None);
     };
-    let merged_requests = ForgeMergedRequests {
+    let merged_pull_requests = ForgeMergedPullRequests {
         cluster: cluster.name.clone(),
         others: others(config, cluster),
         branch: cluster.repository.branch.clone(),
@@ -154,7 +154,7 @@ pub(super) fn review(
         source: source.clone(),
     };
     Ok(Some(ReviewGate {
-        merged_requests: Arc::new(merged_requests),
+        merged_pull_requests: Arc::new(merged_pull_requests),
         address: address(config),
     }))
 }

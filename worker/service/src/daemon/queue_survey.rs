@@ -1,4 +1,5 @@
-//! Notes for the page and for notifications whether the broker is away, and which events are dead.
+//! Notes for the web UI and for notifications whether the broker is away, and which events are
+//! dead.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -56,7 +56,7 @@ use crate::pipeline::branch::Pipeline;
 use crate::pipeline::render_guard::RenderGuard;
 use crate::roll::live_status::LiveStatus;
 use crate::web::api::Api;
-use crate::web::page::CommitSources;
+use crate::web::ui::CommitSources;
 
 const LOCK_ATTEMPTS: u32 = 50;
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
@@ -285,7 +285,7 @@ async fn listen(
     let hooks = config.hook.as_ref();
     let hooks = hooks.map(|hook| webhooks::build_webhooks(config, hook, api));
     let commands = webhooks::commands(config, api);
-    let proxy = config.page.as_ref().map(|page| page.value.clone());
+    let proxy = config.web_ui.as_ref().map(|web_ui| web_ui.value.clone());
     let router = server::router(proxy, Arc::clone(api), commands, hooks, challenges.clone());
     let router = router.layer(Extension(sources.clone()));
     let stop = stop.clone();

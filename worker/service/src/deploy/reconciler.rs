@@ -39,7 +39,7 @@ pub struct Reconciler<F> {
     pub pipeline: Pipeline,
     /// Lists which certificates were ordered.
     pub order_journal: OrderJournal,
-    /// Reads reviews and holds of merged requests; absent where no forge is configured.
+    /// Reads reviews and holds of merged pull requests; absent where no forge is configured.
     pub review_gate: Option<ReviewGate>,
     pub sharing: SharedRolls,
     pub roller: Roller<F>,

@@ -1,6 +1,6 @@
-//! Checks the requests that a commit merges before it is rolled: whether one is held, and whether
-//! the nodes would get what was reviewed. Two requests that were reviewed apart can render to
-//! something that neither review showed; that gets a preview of its own.
+//! Checks the pull requests that a commit merges before it is rolled: whether one is held, and
+//! whether the nodes would get what was reviewed. Two requests that were reviewed apart can render
+//! to something that neither review showed; that gets a preview of its own.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use windlass_model::ids::{Digest, is_full_commit};
 use windlass_model::model::OnDivergence;
 use windlass_model::release::{Bundle, Reviewable};
 use windlass_report::preview::built_in::UpdateBundles;
-use windlass_report::preview::{Against, Preview, Request, Verdict};
+use windlass_report::preview::{Against, Preview, PullRequest, Verdict};
 use windlass_report::report::alike;
 use windlass_report::report::commands::{self, CommandDiff};
 use windlass_report::report::diff::{self, Fingerprints};
@@ -28,9 +28,9 @@ use crate::pipeline::plan::old_contents;
 use crate::pipeline::prepare::{PreparedCommit, RenderedCommit};
 use crate::preview::{assemble, outside};
 
-/// A request whose merge is part of the commit to roll.
+/// A pull request whose merge is part of the commit to roll.
 #[derive(Debug, Clone)]
-pub struct MergedRequest {
+pub struct MergedPullRequest {
     pub merge: Merge,
     /// The commit of the branch that it was reviewed against.
     pub seen: Option<String>,
@@ -40,27 +40,27 @@ pub struct MergedRequest {
     pub commit: Option<String>,
 }
 
-/// The commits whose merged requests are to be found.
+/// The commits whose merged pull requests are to be found.
 #[derive(Debug, Clone, Copy)]
 pub struct CommitRange<'a> {
-    /// What the nodes hold already. Requests that it contains need no review any longer.
+    /// What the nodes hold already. Pull requests that it contains need no review any longer.
     pub base: Option<&'a str>,
     pub commit: &'a str,
     /// Fail rather than return an incomplete list.
     pub strict: bool,
 }
 
-/// Finds merged requests; at the forge, except in tests.
-pub trait MergedRequests: Send + Sync {
+/// Finds merged pull requests; at the forge, except in tests.
+pub trait MergedPullRequests: Send + Sync {
     fn brought<'a>(
         &'a self,
         span: CommitRange<'a>,
-    ) -> BoxFuture<'a, Result<Vec<MergedRequest>, EventError>>;
+    ) -> BoxFuture<'a, Result<Vec<MergedPullRequest>, EventError>>;
 }
 
 #[derive(Clone)]
 pub struct ReviewGate {
-    pub merged_requests: Arc<dyn MergedRequests>,
+    pub merged_pull_requests: Arc<dyn MergedPullRequests>,
     /// The address at which people reach this worker.
     pub address: Option<String>,
 }
@@ -76,9 +76,9 @@ pub(super) struct PlanContext<'a, N> {
     pub(super) reports: Reports<'a>,
 }
 
-/// What to show on requests that were not reviewed as they would be rolled.
+/// What to show on pull requests that were not reviewed as they would be rolled.
 struct Shown<'a> {
-    brought: Vec<&'a MergedRequest>,
+    brought: Vec<&'a MergedPullRequest>,
     commands: Vec<CommandDiff>,
     now: Reviewable,
 }
@@ -114,7 +114,7 @@ impl ReviewGate {
             commit: &plan.commit,
             strict: policy == OnDivergence::Wait,
         };
-        let brought = self.merged_requests.brought(span).await?;
+        let brought = self.merged_pull_requests.brought(span).await?;
         let now = context.rendered.bundle.reviewable();
         let mut reviews = ReviewState {
             merges: brought.iter().map(|it| it.merge.clone()).collect(),
@@ -125,10 +125,10 @@ impl ReviewGate {
             .await?;
         let unreviewed = reviews.unreviewed(&now).into_iter();
         let unreviewed = unreviewed.filter(|merge| !merge.released);
-        let numbers: Vec<u64> = unreviewed.map(|merge| merge.request).collect();
+        let numbers: Vec<u64> = unreviewed.map(|merge| merge.pull_request).collect();
         if !numbers.is_empty() {
             let brought = brought.iter();
-            let brought = brought.filter(|it| numbers.contains(&it.merge.request));
+            let brought = brought.filter(|it| numbers.contains(&it.merge.pull_request));
             let commands = match commands {
                 Some(commands) => commands,
                 None => context.commands(base.as_deref()).await,
@@ -152,14 +152,16 @@ impl<N: NodeReader> PlanContext<'_, N> {
     async fn compare_merges(
         &self,
         reviews: &mut ReviewState,
-        brought: &[MergedRequest],
+        brought: &[MergedPullRequest],
         (now, span): (&Reviewable, CommitRange<'_>),
     ) -> Result<(), EventError> {
         for (merge, brought) in reviews.merges.iter_mut().zip(brought) {
             if merge.is_reviewed(now) {
                 continue;
             }
-            merge.released = self.was_released(merge.request, reviews.released).await?;
+            merge.released = self
+                .was_released(merge.pull_request, reviews.released)
+                .await?;
             let Some(reviewed) = merge.reviewed else {
                 continue;
             };
@@ -179,7 +181,7 @@ impl<N: NodeReader> PlanContext<'_, N> {
     }
 
     /// What the merge renders to on the commit that it was reviewed against, without what was
-    /// rolled out since. That was reviewed in other requests, and the nodes hold it.
+    /// rolled out since. That was reviewed in other pull requests, and the nodes hold it.
     async fn alone(
         &self,
         seen: Option<&str>,
@@ -195,15 +197,15 @@ impl<N: NodeReader> PlanContext<'_, N> {
         Some(self.pipeline.rendered(snapshot).await?.reviewable())
     }
 
-    /// Whether what the request's comment showed after its merge was released. Other merges may
-    /// have followed.
+    /// Whether what the pull request's comment showed after its merge was released. Other merges
+    /// may have followed.
     async fn was_released(
         &self,
-        request: u64,
+        pull_request: u64,
         released: Option<Digest>,
     ) -> Result<bool, EventError> {
         let Reports { cluster, store, .. } = self.reports;
-        let latest = store.latest_preview(cluster, request).await?;
+        let latest = store.latest_preview(cluster, pull_request).await?;
         let latest = latest.and_then(|latest| latest.reviewable());
         Ok(latest
             .zip(released)
@@ -224,7 +226,7 @@ impl<N: NodeReader> PlanContext<'_, N> {
         commands::changes(&old, &commands::of_bundle(&self.rendered.bundle))
     }
 
-    /// Stores what would be rolled now, so that each request's comment can show it.
+    /// Stores what would be rolled now, so that each pull request's comment can show it.
     async fn store_preview(
         &self,
         shown: Shown<'_>,
@@ -233,12 +235,12 @@ impl<N: NodeReader> PlanContext<'_, N> {
         let Reports { cluster, store, .. } = self.reports;
         let mut kept: Option<Preview> = None;
         for brought in &shown.brought {
-            let number = brought.merge.request;
+            let number = brought.merge.pull_request;
             let latest = store.latest_preview(cluster, number).await?;
             if latest.is_some_and(|latest| is_shown(&latest, &shown.now, self.plan)) {
                 continue;
             }
-            let request = Request {
+            let pull_request = PullRequest {
                 number,
                 head: brought.head.clone(),
                 base: self.plan.commit.clone(),
@@ -246,16 +248,19 @@ impl<N: NodeReader> PlanContext<'_, N> {
             };
             let preview = match &kept {
                 Some(kept) => kept.clone(),
-                None => self.preview(request.clone(), &shown).await,
+                None => self.preview(pull_request.clone(), &shown).await,
             };
-            let preview = Preview { request, ..preview };
+            let preview = Preview {
+                pull_request,
+                ..preview
+            };
             store.add_preview(preview.clone(), address).await?;
             kept = Some(preview);
         }
         Ok(())
     }
 
-    async fn preview(&self, request: Request, shown: &Shown<'_>) -> Preview {
+    async fn preview(&self, pull_request: PullRequest, shown: &Shown<'_>) -> Preview {
         let (plan, rendered) = (self.plan, self.rendered);
         let held = old_contents(self.nodes, plan, None).await;
         let key = uuid::Uuid::new_v4().into_bytes();
@@ -267,7 +272,11 @@ impl<N: NodeReader> PlanContext<'_, N> {
         }
         let inventory = base.as_deref().map(Inventory::from_model);
         let target = Inventory::from_model(&rendered.model);
-        let mut preview = Preview::new(self.reports.cluster.clone(), request, Verdict::Checking);
+        let mut preview = Preview::new(
+            self.reports.cluster.clone(),
+            pull_request,
+            Verdict::Checking,
+        );
         preview.shows(shown.now);
         preview.commands.clone_from(&shown.commands);
         assemble::findings(&mut preview, &plan.findings, &self.prepared.snapshot);

@@ -1,4 +1,4 @@
-//! Takes the latest roll back because a person asked for it on the page, as `windlass rollback`
+//! Takes the latest roll back because a person asked for it in the web UI, as `windlass rollback`
 //! does. The nodes report which turns are still in place, so a redelivered event continues with the
 //! rest, at any worker. They also remember what went back, which keeps a sweep from rolling it again.
 

@@ -123,13 +123,13 @@ impl UnresolvedRolls {
 }
 
 pub(crate) async fn culprit(store: &Store, report: &Report) -> Result<Culprit, StoreError> {
-    let known = store.requests(&report.cluster).await?;
+    let known = store.pull_requests(&report.cluster).await?;
     let merged = known
         .iter()
         .find(|known| known.merged.as_ref() == Some(&report.commit));
     Ok(Culprit {
         commit: report.commit.clone(),
-        request: merged.map(|known| known.number),
+        pull_request: merged.map(|known| known.number),
     })
 }
 

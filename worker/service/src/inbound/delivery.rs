@@ -19,7 +19,7 @@ pub(super) enum DeliveryEvent {
     Nothing,
     /// A ref moved: `refs/heads/main`.
     Push(String),
-    Request(PullRequestRef),
+    PullRequest(PullRequestRef),
 }
 
 #[derive(Debug, PartialEq, Eq)]

@@ -225,13 +225,13 @@ impl ForgeHook {
             DeliveryEvent::Push(moved) if *moved == format!("refs/heads/{}", watch.branch) => {
                 Some(Event::new(EventKind::Moved, source, cluster, id))
             }
-            DeliveryEvent::Request(asked)
+            DeliveryEvent::PullRequest(asked)
                 if watch.project.is_some() && asked.concerns(&watch.branch) =>
             {
-                let event = Event::new(EventKind::Request, source, cluster, id);
+                let event = Event::new(EventKind::PullRequest, source, cluster, id);
                 Some(event.with(asked.data()))
             }
-            DeliveryEvent::Nothing | DeliveryEvent::Push(_) | DeliveryEvent::Request(_) => None,
+            DeliveryEvent::Nothing | DeliveryEvent::Push(_) | DeliveryEvent::PullRequest(_) => None,
         }
     }
 

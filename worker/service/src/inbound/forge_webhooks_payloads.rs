@@ -95,7 +95,7 @@ pub(super) fn push(sender: ForgeKind, branch: &str) -> Sent {
 }
 
 /// `was`: the branch that it was against before.
-pub(super) fn request(sender: ForgeKind, action: &str, base: &str, was: Option<&str>) -> Sent {
+pub(super) fn pull_request(sender: ForgeKind, action: &str, base: &str, was: Option<&str>) -> Sent {
     let mut body = match sender {
         ForgeKind::GitLab => json!({
             "object_kind": "merge_request", "event_type": "merge_request", "project": project(),

@@ -98,7 +98,7 @@ async fn a_push_wakes_who_watches_the_branch_by_project_or_url() {
 }
 
 #[tokio::test]
-async fn what_may_change_a_request_has_it_looked_at() {
+async fn what_may_change_a_pull_request_has_it_looked_at() {
     for sender in ForgeKind::ALL {
         let actions: &[&str] = match sender {
             ForgeKind::GitLab => &["open", "update", "reopen", "close", "merge"],
@@ -107,7 +107,7 @@ async fn what_may_change_a_request_has_it_looked_at() {
         };
         let world = WebhookFixture::new();
         for action in actions {
-            let sent = request(sender, action, "main", None);
+            let sent = pull_request(sender, action, "main", None);
             let status = world.send(sender, action, &sent).await;
             assert_eq!(status, StatusCode::ACCEPTED, "{sender:?} {action}");
         }
@@ -118,7 +118,7 @@ async fn what_may_change_a_request_has_it_looked_at() {
         };
         // Retargeted to another branch, or from another to ours: either way ours is concerned.
         for (base, was) in [("main", "dev"), ("dev", "main")] {
-            let sent = request(sender, edited, base, Some(was));
+            let sent = pull_request(sender, edited, base, Some(was));
             let status = world.send(sender, was, &sent).await;
             assert_eq!(status, StatusCode::ACCEPTED, "{sender:?} {was}");
         }
@@ -149,7 +149,7 @@ async fn what_does_not_concern_us_is_fine_and_does_nothing() {
             event: "ping",
             body: json!({ "zen": "Keep it logically awesome.", "hook_id": 7, "repository": repository() }),
         };
-        let mut elsewhere = request(sender, "closed", "main", None);
+        let mut elsewhere = pull_request(sender, "closed", "main", None);
         elsewhere.body["repository"]["full_name"] = json!("ops/strangers");
         elsewhere.body["project"]["path_with_namespace"] = json!("ops/strangers");
         let mut issue = comment(sender, create(sender), "windlass preview");
@@ -160,10 +160,10 @@ async fn what_does_not_concern_us_is_fine_and_does_nothing() {
             ping,
             elsewhere,
             issue,
-            request(sender, "labeled", "main", None),
-            request(sender, "approved", "main", None),
-            request(sender, "open", "dev", None),
-            request(sender, "opened", "dev", None),
+            pull_request(sender, "labeled", "main", None),
+            pull_request(sender, "approved", "main", None),
+            pull_request(sender, "open", "dev", None),
+            pull_request(sender, "opened", "dev", None),
             comment(sender, create(sender), "I like it"),
             comment(sender, "update", "windlass preview"),
             comment(sender, "edited", "windlass preview"),
@@ -194,7 +194,7 @@ async fn what_does_not_concern_us_is_fine_and_does_nothing() {
 async fn a_delivery_that_comes_ten_times_is_one_event() {
     for sender in ForgeKind::ALL {
         let world = WebhookFixture::new();
-        let sent = request(
+        let sent = pull_request(
             sender,
             if sender == ForgeKind::GitLab {
                 "open"
@@ -360,7 +360,7 @@ proptest! {
             for sender in ForgeKind::ALL {
                 let status = world.post(sender, signed(sender, SECRET, "1", &event, &patch.to_string())).await;
                 assert_eq!(status, StatusCode::OK);
-                let mut near = request(sender, "opened", "dev", None).body;
+                let mut near = pull_request(sender, "opened", "dev", None).body;
                 near[key.as_str()] = patch.clone();
                 let near = signed(sender, SECRET, "2", &event, &near.to_string());
                 assert!(world.post(sender, near).await.is_success());

@@ -53,12 +53,12 @@ fn is_review(event: &str, body: &Value) -> bool {
 
 /// The delivery lacks comments on lines, so any review may hold a command.
 fn reviewed(body: &Value) -> Option<DeliveryEvent> {
-    let request = number(body, "/number").or_else(|| number(body, "/pull_request/number"))?;
+    let pull_request = number(body, "/number").or_else(|| number(body, "/pull_request/number"))?;
     // Gitea and Forgejo do not say which review it is.
     let review = number(body, "/review/id").filter(|_| text(body, "/action") == Some("submitted"));
     let review = review.map(|id| id.saturating_add(Comment::REVIEWS));
-    Some(DeliveryEvent::Request(PullRequestRef {
-        number: request,
+    Some(DeliveryEvent::PullRequest(PullRequestRef {
+        number: pull_request,
         branches: texts(body, &["/pull_request/base/ref"]),
         comment: Some(review.unwrap_or(Comment::UNNUMBERED)),
     }))
@@ -74,14 +74,14 @@ fn changed(body: &Value) -> Option<DeliveryEvent> {
     if !retargeted && !MATTERS.contains(&action) {
         return None;
     }
-    let request = number(body, "/number").or_else(|| number(body, "/pull_request/number"))?;
+    let pull_request = number(body, "/number").or_else(|| number(body, "/pull_request/number"))?;
     let branches = if retargeted && is_unnamed {
         Vec::new()
     } else {
         texts(body, &["/pull_request/base/ref", was])
     };
-    Some(DeliveryEvent::Request(PullRequestRef {
-        number: request,
+    Some(DeliveryEvent::PullRequest(PullRequestRef {
+        number: pull_request,
         branches,
         comment: None,
     }))
@@ -98,9 +98,10 @@ fn commented(body: &Value) -> Option<DeliveryEvent> {
     if !on_request || !new || !may_command(text(body, "/comment/body")) {
         return None;
     }
-    let request = number(body, "/issue/number").or_else(|| number(body, "/pull_request/number"))?;
-    Some(DeliveryEvent::Request(PullRequestRef {
-        number: request,
+    let pull_request =
+        number(body, "/issue/number").or_else(|| number(body, "/pull_request/number"))?;
+    Some(DeliveryEvent::PullRequest(PullRequestRef {
+        number: pull_request,
         branches: texts(body, &["/pull_request/base/ref"]),
         comment: Some(number(body, "/comment/id")?),
     }))

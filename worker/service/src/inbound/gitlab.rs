@@ -35,7 +35,7 @@ pub(super) fn parse_delivery(body: &Value) -> DeliveryEvent {
 
 fn changed(body: &Value) -> Option<DeliveryEvent> {
     // `update` does not reliably say what was updated. So it always counts, and for every branch:
-    // the request may have been against another one.
+    // the pull request may have been against another one.
     let matters = ["open", "update", "reopen", "close", "merge"];
     let action = text(body, "/object_attributes/action")?;
     if !matters.contains(&action) {
@@ -45,7 +45,7 @@ fn changed(body: &Value) -> Option<DeliveryEvent> {
         "update" => Vec::new(),
         _ => texts(body, &["/object_attributes/target_branch"]),
     };
-    Some(DeliveryEvent::Request(PullRequestRef {
+    Some(DeliveryEvent::PullRequest(PullRequestRef {
         number: number(body, "/object_attributes/iid")?,
         branches,
         comment: None,
@@ -59,7 +59,7 @@ fn commented(body: &Value) -> Option<DeliveryEvent> {
     if !on_request || !new || !may_command(text(body, "/object_attributes/note")) {
         return None;
     }
-    Some(DeliveryEvent::Request(PullRequestRef {
+    Some(DeliveryEvent::PullRequest(PullRequestRef {
         number: number(body, "/merge_request/iid")?,
         branches: texts(body, &["/merge_request/target_branch"]),
         comment: Some(number(body, "/object_attributes/id")?),

@@ -10,7 +10,7 @@ pub mod forge_webhooks;
 pub mod git_hook;
 mod github;
 mod gitlab;
-mod page;
 pub mod rate_limit;
 pub mod server;
 pub mod signature;
+mod ui;

@@ -1,5 +1,6 @@
-//! The routes of the worker's HTTP server: webhooks, health, metrics, the API, the page and HTTP-01
-//! challenges. Everything but the webhooks, the API's commands and the page's buttons only reads.
+//! The routes of the worker's HTTP server: webhooks, health, metrics, the API, the web UI and
+//! HTTP-01 challenges. Everything but the webhooks, the API's commands and the web UI's buttons
+//! only reads.
 
 use std::sync::Arc;
 
@@ -11,22 +12,22 @@ use super::acme_challenge;
 use super::commands::{self, CommandApi};
 use super::forge_webhooks::{self, ForgeHook};
 use super::git_hook::{self, Hook};
-use super::page::{self, access::PageAccess};
-use crate::config::PageConfig;
+use super::ui::{self, access::WebUiAccess};
+use crate::config::WebUiConfig;
 use crate::http01_tokens::Http01Tokens;
 use crate::web::api::{self, Api};
 use crate::web::{certificates, metrics, previews, summary};
 
-/// `proxy` may name who reads the page.
+/// `proxy` may name who reads the web UI.
 pub fn router(
-    proxy: Option<PageConfig>,
+    proxy: Option<WebUiConfig>,
     api: Arc<Api>,
     commands: Arc<CommandApi>,
     hooks: Option<Hooks>,
     challenges: Http01Tokens,
 ) -> Router {
     let token = commands.token().cloned();
-    let page = page::router(Arc::clone(&api), PageAccess { token, proxy });
+    let web_ui = ui::router(Arc::clone(&api), WebUiAccess { token, proxy });
     let previews = previews::router(api.store.clone());
     let reading = Router::new()
         .route("/healthz", get(api::healthz))
@@ -49,7 +50,7 @@ pub fn router(
         ))
         .with_state(api)
         .merge(commands::router(commands))
-        .merge(page)
+        .merge(web_ui)
         .merge(previews)
         .merge(acme_challenge::router(challenges));
     match hooks {

@@ -13,7 +13,7 @@ use super::known::KnownCluster;
 use crate::roll::survey_details::RollbackTurn;
 use crate::roll::trace::{RollTrace, TraceStand};
 
-/// Each has a shape and a colour on the page; the worst first.
+/// Each has a shape and a colour in the web UI; the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum StateMark {
     Stop,

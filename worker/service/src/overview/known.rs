@@ -148,7 +148,7 @@ impl KnownCluster {
         paths::of_alert(self.cluster.as_str(), alert)
     }
 
-    /// The request's title where the commit merges one.
+    /// The pull request's title where the commit merges one.
     pub fn title<'a>(&'a self, commit: &str, subject: &'a str) -> &'a str {
         let credit = self.survey.credits.get(commit);
         credit
@@ -178,7 +178,7 @@ impl KnownCluster {
     }
 }
 
-/// How a rollback ended that was asked for on the page.
+/// How a rollback ended that was asked for in the web UI.
 pub(crate) fn rollback_message(report: &Report, outcome: &Outcome) -> Message {
     // Only a worker refuses one for another reason than a node.
     if let Outcome::Refused { findings } = outcome

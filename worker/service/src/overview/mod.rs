@@ -1,5 +1,5 @@
-//! What the worker knows of a cluster, for people: the page, the summary, notifications and metrics
-//! read it here, so that they agree. Nothing is decided by it.
+//! What the worker knows of a cluster, for people: the web UI, the summary, notifications and
+//! metrics read it here, so that they agree. Nothing is decided by it.
 
 pub(crate) mod alert_class;
 pub mod dead_events;

@@ -75,8 +75,8 @@ pub fn object_to_harm(
     }
 }
 
-/// The plan of merging a request, without history and options.
-pub(crate) fn of_request(
+/// The plan of merging a pull request, without history and options.
+pub(crate) fn of_pull_request(
     model: &Model,
     bundle: &Bundle,
     snapshot: &Snapshot,

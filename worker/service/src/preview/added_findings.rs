@@ -1,5 +1,5 @@
-//! Separates the findings that a request adds from those that the branch has without it. A request
-//! is not blamed for earlier faults, and its preview still shows what merging would do.
+//! Separates the findings that a pull request adds from those that the branch has without it. A
+//! request is not blamed for earlier faults, and its preview still shows what merging would do.
 
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::store::reports::Report;
@@ -17,7 +17,7 @@ use super::baseline::{Baseline, first};
 use super::read_only_fleet::ReadOnlyFleet;
 use super::setup::{Failed, PreviewRunner};
 use super::unchanged_secrets::keep_unchanged;
-use crate::pipeline::plan::of_request;
+use crate::pipeline::plan::of_pull_request;
 
 /// How many reports are searched for the first merge that could not be rolled.
 const REPORTS: u32 = 50;
@@ -34,8 +34,8 @@ pub(super) struct Before<'a> {
 }
 
 impl<R: ReadOnlyFleet> PreviewRunner<R> {
-    /// Returns the findings that the request adds. Errors among the others block every roll of the
-    /// branch, and are shown as that.
+    /// Returns the findings that the pull request adds. Errors among the others block every roll of
+    /// the branch, and are shown as that.
     pub(super) async fn added(
         &self,
         preview: &mut Preview,
@@ -59,7 +59,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         );
         let inventory =
             Inventory::before(live.model.as_deref().unwrap_or(before.model), before.model);
-        let plan = of_request(
+        let plan = of_pull_request(
             before.model,
             &kept,
             before.snapshot,
@@ -86,8 +86,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         Ok(added)
     }
 
-    /// The request whose merge was the first that could not be rolled, according to this worker's
-    /// reports.
+    /// The pull request whose merge was the first that could not be rolled, according to this
+    /// worker's reports.
     async fn since(&self) -> Option<u64> {
         let store = self.store()?;
         let reports = store.reports(Some(&self.cluster), REPORTS).await.ok()?;
@@ -100,7 +100,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             }
         };
         let first = reports.iter().take_while(is_bad).last()?;
-        let known = store.requests(&self.cluster).await.ok()?;
+        let known = store.pull_requests(&self.cluster).await.ok()?;
         let merged = known
             .iter()
             .find(|known| known.merged.as_ref() == Some(&first.commit));
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_branch_had_is_not_the_requests_wherever_it_moved() {
+    fn what_the_branch_had_is_not_the_pull_requests_wherever_it_moved() {
         let nonsense = |line: u32, text: &str| {
             Finding::error(CHECK_REFUSED, "unknown keyword 'nonsense'")
                 .at(Location::new(

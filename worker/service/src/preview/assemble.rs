@@ -14,7 +14,7 @@ use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::{Against, Preview, RenderedFinding, Roll, Verdict};
 use windlass_report::report::diff::{self, FileDiff, Fingerprints};
 
-/// Further findings are left out, so that a broken request cannot fill the database and the
+/// Further findings are left out, so that a broken pull request cannot fill the database and the
 /// comment.
 const MOST_FINDINGS: usize = 200;
 
@@ -55,7 +55,7 @@ pub fn predict_acceptance(preview: &mut Preview, model: &Model) {
         .splice(..0, RenderedFinding::all(&predicted, &Snapshot::default()));
 }
 
-/// The differences between what base and request render to.
+/// The differences between what base and pull request render to.
 pub(super) fn against_base(base: Option<&Bundle>, head: &Bundle, key: &[u8]) -> Diffs {
     let none = BTreeMap::new();
     let old = base.map_or(&none, |base| &base.releases);

@@ -1,4 +1,4 @@
-//! What requests are compared with: the watched branch, and the state of its nodes.
+//! What pull requests are compared with: the watched branch, and the state of its nodes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ pub(super) struct Baseline {
     /// Of the same commit as `bundle`.
     pub(super) remarks: Remarks,
     /// Why the branch does not render. The commit rolled out last then takes its place, so that a
-    /// request which repairs the branch gets a preview too.
+    /// pull request which repairs the branch gets a preview too.
     pub(super) broken: Option<String>,
     /// The branch's own findings.
     pub(super) findings: Findings,
@@ -71,7 +71,8 @@ pub(super) struct PendingObservations<N> {
 }
 
 impl<N> PendingObservations<N> {
-    /// Waits for the nodes that are in this bundle, and not for those that the request removes.
+    /// Waits for the nodes that are in this bundle, and not for those that the pull request
+    /// removes.
     pub(super) async fn for_bundle(&mut self, head: &Bundle) -> Result<Observed, &'static str> {
         let models = self.baseline.model.iter();
         let mut wanted: BTreeSet<&NodeName> = models.flat_map(|it| it.nodes.keys()).collect();

@@ -37,7 +37,7 @@ impl<R> PreviewRunner<R> {
         let Ok(Some(rest)) = rest.await else {
             return merged;
         };
-        // The request may need what a release has brought, such as a role.
+        // The pull request may need what a release has brought, such as a role.
         let valid = tokio::task::spawn_blocking(move || model::load(&rest).model.map(|_| rest));
         valid.await.ok().flatten().unwrap_or(merged)
     }

@@ -1,5 +1,5 @@
 //! Renders the watched branch, keeps the result until the branch moves, and queries its nodes. The
-//! queries begin while a request is still being fetched and rendered, which saves time; if the
+//! queries begin while a pull request is still being fetched and rendered, which saves time; if the
 //! branch has moved by then, their answers are dropped.
 
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::deploy::moved_nodes::newest_held;
 use crate::roll::observe;
 
 impl<R: ReadOnlyFleet> PreviewRunner<R> {
-    /// Begins to query the nodes of the last preview's base: most requests have the same one.
+    /// Begins to query the nodes of the last preview's base: most pull requests have the same one.
     pub(super) fn ask_early(&self) -> Option<PendingObservations<R::Nodes>> {
         let last = self.baseline.lock();
         let last = last.clone()?;

@@ -1,4 +1,4 @@
-//! What a request changes for the outside, and whether something listens already where its new
+//! What a pull request changes for the outside, and whether something listens already where its new
 //! sites need it. Only nodes that the branch defines are asked, and only for a list of ports.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Protocol};
 
-/// As JSON. Further changes are left out, so that a request cannot fill the database.
+/// As JSON. Further changes are left out, so that a pull request cannot fill the database.
 const MOST_BYTES: usize = 1 << 20;
 
 /// How long the nodes have to list their ports. The plan is made meanwhile.
@@ -48,7 +48,7 @@ pub(super) struct PendingPorts {
 }
 
 impl PendingPorts {
-    /// Asks nobody: what a stranger's request learns could be used to scan the nodes.
+    /// Asks nobody: what a stranger's pull request learns could be used to scan the nodes.
     pub(super) fn none() -> Self {
         Self {
             needed: Vec::new(),

@@ -1,6 +1,6 @@
-//! Leads what a program refuses to the line that the request's author wrote. For that the request is
-//! rendered again without single changes: in the sandbox like the request itself, and only for a few
-//! seconds.
+//! Leads what a program refuses to the line that the pull request's author wrote. For that the
+//! request is rendered again without single changes: in the sandbox like the request itself, and
+//! only for a few seconds.
 
 use std::time::Duration;
 

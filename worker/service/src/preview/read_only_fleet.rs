@@ -1,6 +1,6 @@
 //! Gives previews read access to nodes, without any way to write. Connections are kept for the next
 //! preview while the definitions name the same machines: logging in takes longer than reading, and
-//! a request is rarely previewed only once.
+//! a pull request is rarely previewed only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -22,8 +22,8 @@ const KEPT: Duration = Duration::from_secs(90);
 pub trait ReadOnlyFleet: Send + Sync + 'static {
     type Nodes: NodeReader + 'static;
 
-    /// The nodes that these definitions name. Pass the watched branch's model, never a request's: a
-    /// stranger could name any address there.
+    /// The nodes that these definitions name. Pass the watched branch's model, never a pull
+    /// request's: a stranger could name any address there.
     fn readers(&self, model: &Model) -> io::Result<Arc<Self::Nodes>>;
 }
 

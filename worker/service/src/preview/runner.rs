@@ -1,5 +1,5 @@
-//! Runs one preview of a request: the stages of ARCHITECTURE.md up to the plan. A newer preview of
-//! the same request cancels it, so that an old result never replaces a new one.
+//! Runs one preview of a pull request: the stages of ARCHITECTURE.md up to the plan. A newer
+//! preview of the same request cancels it, so that an old result never replaces a new one.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use windlass_model::release::{Bundle, Remarks};
 use windlass_model::snapshot::Snapshot;
 use windlass_render::check::located;
 use windlass_report::preview::built_in::UpdateBundles;
-use windlass_report::preview::{Against, Preview, Request, Verdict};
+use windlass_report::preview::{Against, Preview, PullRequest, Verdict};
 use windlass_report::report::diff::{self, Fingerprints};
 use windlass_report::report::{alike, commands};
 
@@ -32,14 +32,14 @@ use super::slots::Superseded;
 use super::stand_ins::StandIns;
 use super::unchanged_secrets::keep_unchanged;
 use crate::deploy::renamed_cluster;
-use crate::pipeline::plan::{of_request, old_contents};
+use crate::pipeline::plan::{of_pull_request, old_contents};
 
-/// All checks of one request together.
+/// All checks of one pull request together.
 const LONGEST_CHECKS: Duration = Duration::from_secs(300);
 
-/// The request to preview, as the forge describes it.
+/// The pull request to preview, as the forge describes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PreviewRequest {
+pub struct PullRequestToPreview {
     pub number: u64,
     /// `refs/pull/12/head`, `refs/merge-requests/12/head`.
     pub reference: String,
@@ -55,7 +55,7 @@ pub struct PreviewRequest {
 
 const NO_CLUSTER: &str = "it defines no cluster that can be read";
 
-/// What the sandbox made of the merged request.
+/// What the sandbox made of the merged pull request.
 #[derive(Clone, Copy)]
 struct RenderedHead<'a> {
     bundle: &'a Bundle,
@@ -83,10 +83,10 @@ impl RenderedHead<'_> {
 }
 
 impl<R: ReadOnlyFleet> PreviewRunner<R> {
-    /// Previews what merging would do. A newer preview of the same request cancels this one.
+    /// Previews what merging would do. A newer preview of the same pull request cancels this one.
     pub async fn preview(
         &self,
-        asked: &PreviewRequest,
+        asked: &PullRequestToPreview,
         stop: &CancellationToken,
     ) -> Result<Preview, Superseded> {
         let cancel = self.slots.begin(asked.number, stop);
@@ -113,14 +113,18 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         }
     }
 
-    async fn run_stages(&self, asked: &PreviewRequest, cancel: &CancellationToken) -> Preview {
-        let request = Request {
+    async fn run_stages(
+        &self,
+        asked: &PullRequestToPreview,
+        cancel: &CancellationToken,
+    ) -> Preview {
+        let pull_request = PullRequest {
             number: asked.number,
             head: String::new(),
             base: String::new(),
             branch: asked.branch.clone(),
         };
-        let mut preview = Preview::new(self.cluster.clone(), request, Verdict::Checking);
+        let mut preview = Preview::new(self.cluster.clone(), pull_request, Verdict::Checking);
         if let Err(why) = self.fill(&mut preview, asked, cancel).await {
             preview.verdict = Verdict::Failed { why };
         }
@@ -130,7 +134,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
     async fn fill(
         &self,
         preview: &mut Preview,
-        asked: &PreviewRequest,
+        asked: &PullRequestToPreview,
         cancel: &CancellationToken,
     ) -> Result<(), Failed> {
         let (early, is_trusted) = (self.ask_early(), asked.is_trusted);
@@ -140,8 +144,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             self.renderer.start()
         );
         let (base, head) = fetched?;
-        preview.request.base.clone_from(&base);
-        preview.request.head.clone_from(&head);
+        preview.pull_request.base.clone_from(&base);
+        preview.pull_request.head.clone_from(&head);
         if let Err(why) = available {
             preview.verdict = Verdict::NotRun { why };
             return Ok(());
@@ -158,7 +162,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             }
         };
         let stand_ins = StandIns::from_directories(&self.directories).map_err(error_text)?;
-        // The base's own findings do not count against the request, which may be the one that
+        // The base's own findings do not count against the pull request, which may be the one that
         // repairs it.
         let (asked, rendered) = tokio::join!(
             self.observe_baseline(early, &base, &stand_ins),
@@ -188,8 +192,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         self.plan(preview, answers, head, how).await
     }
 
-    async fn fetch(&self, asked: &PreviewRequest) -> Result<(String, String), Failed> {
-        let fetched = self.source.fetch_request(&asked.reference).await;
+    async fn fetch(&self, asked: &PullRequestToPreview) -> Result<(String, String), Failed> {
+        let fetched = self.source.fetch_pull_request(&asked.reference).await;
         let (base, head) = fetched.map_err(error_text)?;
         if head != asked.head {
             return Err("it was just updated by a push".to_owned());
@@ -213,8 +217,12 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         );
         let mut findings = located(refused, snapshot);
         let (model, mut observed) = (model?.ok_or(NO_CLUSTER)?, observed?);
-        let of_ours =
-            renamed_cluster::examine(&self.source, &preview.request.base, &model, &mut observed);
+        let of_ours = renamed_cluster::examine(
+            &self.source,
+            &preview.pull_request.base,
+            &model,
+            &mut observed,
+        );
         of_ours.await.map_err(error_text)?;
         let base = &answers.baseline;
         findings.extend(self.examine(&model)?);
@@ -235,7 +243,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
             None => head.clone(),
         };
         let inventory = Inventory::before(old, &model);
-        let mut plan = of_request(&model, &kept, snapshot, &observed, &inventory);
+        let mut plan = of_pull_request(&model, &kept, snapshot, &observed, &inventory);
         narrow_reasons(&mut plan, &base.snapshot, snapshot);
         plan.add_cautions(rendered.remarks);
         harm::add_warnings(&mut plan, old, (&model, head));
@@ -283,7 +291,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
     }
 
     /// What changes on the nodes; against the last rollout, unless every node could be asked. In `kept` the
-    /// secret files that the request does not change are as the nodes hold them.
+    /// secret files that the pull request does not change are as the nodes hold them.
     async fn differences(
         &self,
         nodes: &R::Nodes,
@@ -318,7 +326,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         }
     }
 
-    /// Checks the worker's certificates against the request's definitions. No template sees them.
+    /// Checks the worker's certificates against the pull request's definitions. No template sees
+    /// them.
     pub(super) fn examine(&self, model: &Model) -> Result<Findings, Failed> {
         let (mut materials, found) = secrets::load(&self.directories).map_err(error_text)?;
         let mut findings = self.of_machine(found);
@@ -329,7 +338,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
     }
 
     /// Logs findings about the worker's own files, and returns one error in their place: a
-    /// request's author cannot correct them, and strangers must not learn their paths.
+    /// pull request's author cannot correct them, and strangers must not learn their paths.
     fn of_machine(&self, found: Findings) -> Findings {
         let errors = found.iter().find(|found| found.severity == Severity::Error);
         let error = errors.map(|error| {

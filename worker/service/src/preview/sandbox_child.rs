@@ -1,4 +1,4 @@
-//! The process inside the sandbox: loads, cross-checks and renders a request, and runs its
+//! The process inside the sandbox: loads, cross-checks and renders a pull request, and runs its
 //! component tests. It has no secrets, no network and no files, so a stranger's templates can reach
 //! nothing.
 
@@ -12,7 +12,7 @@ use windlass_render::render::{self, component_test_runner};
 use super::sandbox_protocol::{self, RenderRequest, RenderResponse};
 use crate::pipeline::prepare::worker_findings;
 
-/// The hidden command that renders a request.
+/// The hidden command that renders a pull request.
 pub const COMMAND: &str = "render-request";
 
 pub fn run(input: impl Read, output: impl Write) -> anyhow::Result<()> {

@@ -24,7 +24,7 @@ const PROCESSES: u32 = 64;
 /// Files that nodes share are sent once.
 const OUTPUT_BYTES: u64 = 64 << 20;
 
-/// Renders requests, which may come from strangers.
+/// Renders pull requests, which may come from strangers.
 #[derive(Debug, Clone)]
 pub struct SandboxedRenderer {
     program: PathBuf,
@@ -54,7 +54,7 @@ impl SandboxedRenderer {
         self.sandbox.available().await
     }
 
-    /// Starts the process before the request is at hand, which saves time. A stranger's data
+    /// Starts the process before the pull request is at hand, which saves time. A stranger's data
     /// reaches it only with `render`.
     pub(super) async fn start(&self) -> Result<RunningProgram, ProgramError> {
         let program = Program {

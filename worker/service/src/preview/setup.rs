@@ -1,5 +1,5 @@
-//! What all previews of a cluster share. Deploys share nothing with them, so that a request cannot
-//! influence a roll.
+//! What all previews of a cluster share. Deploys share nothing with them, so that a pull request
+//! cannot influence a roll.
 
 use std::sync::Arc;
 

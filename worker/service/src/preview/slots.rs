@@ -1,5 +1,5 @@
-//! Limits how many previews run at once. A newer preview of a request cancels the older one, whose
-//! result would be out of date.
+//! Limits how many previews run at once. A newer preview of a pull request cancels the older one,
+//! whose result would be out of date.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,8 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_util::sync::CancellationToken;
 
-/// A newer preview of the same request has begun, or the worker is stopping. Nothing is published.
+/// A newer preview of the same pull request has begun, or the worker is stopping. Nothing is
+/// published.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("superseded by a newer preview of the same pull request")]
 pub struct Superseded;
@@ -26,12 +27,12 @@ impl PreviewSlots {
         }
     }
 
-    /// Cancels an older preview of this request.
-    pub(super) fn begin(&self, request: u64, stop: &CancellationToken) -> CancellationToken {
+    /// Cancels an older preview of this pull request.
+    pub(super) fn begin(&self, pull_request: u64, stop: &CancellationToken) -> CancellationToken {
         let token = stop.child_token();
         let mut running = self.looks.lock();
         running.retain(|_, token| !token.is_cancelled());
-        if let Some(older) = running.insert(request, token.clone()) {
+        if let Some(older) = running.insert(pull_request, token.clone()) {
             older.cancel();
         }
         token

@@ -1,6 +1,6 @@
 //! Stand-ins for certificates and secrets: a stranger's templates get their names, and nothing of
-//! their content. The stand-ins of the same secret are equal, so a secret file that a request does
-//! not change renders to the same bytes.
+//! their content. The stand-ins of the same secret are equal, so a secret file that a pull request
+//! does not change renders to the same bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,8 +68,8 @@ impl StandIns {
             if !self.decrypts {
                 materials.sealed.insert(name);
             } else {
-                // Derived from the encrypted text, so that a secret that the request replaces shows
-                // as changed.
+                // Derived from the encrypted text, so that a secret that the pull request replaces
+                // shows as changed.
                 let stub = stub(encrypted.armored);
                 materials.secrets.entry(name).or_insert(stub);
             }
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn an_encrypted_secret_that_a_request_replaces_is_seen_to_change() {
+    fn an_encrypted_secret_that_a_pull_request_replaces_is_seen_to_change() {
         let key = |materials: RenderSecrets| materials.secrets["key"].reveal().to_owned();
         let (one, another) = (key(seen("YWdl", true)), key(seen("Ymdl", true)));
         assert_ne!(one, another);

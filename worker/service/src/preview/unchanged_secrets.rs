@@ -1,6 +1,6 @@
 //! Keeps unchanged secret files out of a preview. It renders them from stand-ins, so they always
-//! differ from the nodes' real files. If base and request render a secret file to the same bytes,
-//! it counts as what the node holds.
+//! differ from the nodes' real files. If base and pull request render a secret file to the same
+//! bytes, it counts as what the node holds.
 
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_model::release::Bundle;

@@ -5,10 +5,10 @@ use windlass_adapters::ports::forge::Comment;
 use windlass_model::ids::ClusterName;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RequestCommand {
-    /// Preview the request, whoever its author is; with a commit, only that head.
+pub enum PullRequestCommand {
+    /// Preview the pull request, whoever its author is; with a commit, only that head.
     Preview(Option<String>),
-    /// Do not roll the request, merged or not.
+    /// Do not roll the pull request, merged or not.
     Hold,
     /// Allow the roll again, as the comment shows it.
     Release,
@@ -32,10 +32,10 @@ const BEFORE: [char; 14] = [
     '@', '*', '_', '"', '\'', '“', '”', '„', '‟', '‘', '’', '‚', '«', '»',
 ];
 
-/// This cluster, and the others that the same requests belong to.
+/// This cluster, and the others that the same pull requests belong to.
 pub(super) type Among<'a> = (&'a ClusterName, &'a [ClusterName]);
 
-impl RequestCommand {
+impl PullRequestCommand {
     /// The author's commands, a hold or release first; `None` if there is none. Of holds and
     /// releases the last one counts. In an edited comment only a hold counts: people who may only
     /// write can edit the comment of one who may merge, and a hold rolls nothing.

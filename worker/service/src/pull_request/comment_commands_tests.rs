@@ -2,7 +2,7 @@ use jiff::Timestamp;
 use proptest::prelude::*;
 use windlass_adapters::ports::forge::Account;
 
-use super::RequestCommand::{Explain, Hold, Preview, Release, Retry, Unknown};
+use super::PullRequestCommand::{Explain, Hold, Preview, Release, Retry, Unknown};
 use super::*;
 
 fn comment(body: &str, edited: i64) -> Comment {
@@ -19,15 +19,15 @@ fn comment(body: &str, edited: i64) -> Comment {
     }
 }
 
-fn of(body: &str) -> Vec<RequestCommand> {
+fn of(body: &str) -> Vec<PullRequestCommand> {
     among("home", &[], body)
 }
 
-fn among(own: &str, others: &[&str], body: &str) -> Vec<RequestCommand> {
+fn among(own: &str, others: &[&str], body: &str) -> Vec<PullRequestCommand> {
     let others = others.iter().map(|other| other.parse().unwrap());
     let others: Vec<ClusterName> = others.collect();
     let among = (&own.parse().unwrap(), &others[..]);
-    RequestCommand::typed(&comment(body, 0), among).unwrap_or_default()
+    PullRequestCommand::typed(&comment(body, 0), among).unwrap_or_default()
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn code_and_quotes_are_no_commands() {
 #[test]
 fn of_what_was_edited_only_a_hold_counts() {
     let home = "home".parse().unwrap();
-    let typed = |body| RequestCommand::typed(&comment(body, 1), (&home, &[]));
+    let typed = |body| PullRequestCommand::typed(&comment(body, 1), (&home, &[]));
     assert_eq!(typed("windlass release\nwindlass retry"), None);
     let changed = "windlass hold\nwindlass retry\nwindlass release";
     assert_eq!(typed(changed), Some(vec![Hold]));

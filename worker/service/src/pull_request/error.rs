@@ -1,4 +1,5 @@
-//! Maps errors of a forge to event errors. None is the request's fault, so the event is retried.
+//! Maps errors of a forge to event errors. None is the pull request's fault, so the event is
+//! retried.
 
 use windlass_adapters::ports::forge::ForgeError;
 use windlass_model::codes::git as codes;

@@ -13,13 +13,13 @@ use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::git::source::GitSource;
-use windlass_adapters::ports::forge::{self, Account, ForgeRequest, ForgeWriter};
-use windlass_adapters::queue::{Event, EventQueue, QueueError, RequestChanged};
+use windlass_adapters::ports::forge::{self, Account, ForgePullRequest, ForgeWriter};
+use windlass_adapters::queue::{Event, EventQueue, PullRequestChanged, QueueError};
 use windlass_adapters::store::Store;
-use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
+use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 use windlass_model::ids::ClusterName;
 use windlass_report::preview::{
-    ClosedReason, CommentLimits, Preview, Request, Verdict, closed_comment, describe_merge,
+    ClosedReason, CommentLimits, Preview, PullRequest, Verdict, closed_comment, describe_merge,
     status_waiting,
 };
 
@@ -33,13 +33,13 @@ use crate::roll::live_status::LiveStatus;
 /// How often to check whether a roll has ended. A roll by an operator sends no event when it ends.
 const ROLLING: Duration = Duration::from_secs(30);
 
-/// Finds out what merging a request would do.
+/// Finds out what merging a pull request would do.
 pub trait Previewer: Send + Sync + 'static {
-    /// `is_trusted`: someone who may merge wrote the request, or asked for this preview. `None`: a
-    /// newer preview of the same request has begun, and will publish its result.
+    /// `is_trusted`: someone who may merge wrote the pull request, or asked for this preview.
+    /// `None`: a newer preview of the same request has begun, and will publish its result.
     fn preview(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         is_trusted: bool,
         stop: &CancellationToken,
     ) -> impl Future<Output = Option<Preview>> + Send;
@@ -57,10 +57,10 @@ impl<Q: EventQueue> EventPublisher for Q {
     }
 }
 
-/// Everything that one cluster's requests need.
+/// Everything that one cluster's pull requests need.
 pub struct PullRequestHandler<F, P> {
     pub cluster: ClusterName,
-    /// Further clusters that the same requests belong to.
+    /// Further clusters that the same pull requests belong to.
     pub others: Vec<ClusterName>,
     /// The watched branch.
     pub branch: String,
@@ -80,10 +80,10 @@ pub struct PullRequestHandler<F, P> {
 /// What the handler keeps in memory between events.
 #[derive(Debug, Default)]
 pub struct HandlerState {
-    /// One lock per request: only one of its events at a time uses the forge. Previews run without
-    /// it, so a newer one can overtake an older one.
+    /// One lock per pull request: only one of its events at a time uses the forge. Previews run
+    /// without it, so a newer one can overtake an older one.
     turns: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>,
-    /// Requests whose status the forge refused; `None` stands for the commits of the branch.
+    /// Pull requests whose status the forge refused; `None` stands for the commits of the branch.
     unset: Mutex<BTreeSet<Option<u64>>>,
     /// The token's account, cached for one event: the token's file may be replaced before the next.
     me: Mutex<Option<Account>>,
@@ -109,7 +109,7 @@ impl HandlerState {
     }
 }
 
-/// What to do after reading a request.
+/// What to do after reading a pull request.
 pub(super) enum Next {
     Nothing,
     Look,
@@ -118,7 +118,7 @@ pub(super) enum Next {
 impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     pub async fn run(&self, event: &Event) -> Result<(), EventError> {
         let data = event.data.clone().unwrap_or_default();
-        let Ok(changed) = serde_json::from_value::<RequestChanged>(data) else {
+        let Ok(changed) = serde_json::from_value::<PullRequestChanged>(data) else {
             tracing::warn!(
                 event = event.id,
                 "ignoring a pull request event without a request number"
@@ -126,7 +126,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             return Ok(());
         };
         self.state.begin();
-        let turn = self.turn(changed.request);
+        let turn = self.turn(changed.number);
         let request = {
             let _mine = turn.lock().await;
             match self.read(changed).await? {
@@ -149,8 +149,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         self.state.begin();
         let _mine = turn.lock().await;
         if preview.is_amid_a_roll() {
-            let known = self.store.request(&self.cluster, request.number).await?;
-            let known = known.filter(|known| known.stage == RequestPhase::Open);
+            let known = self
+                .store
+                .pull_request(&self.cluster, request.number)
+                .await?;
+            let known = known.filter(|known| known.stage == PullRequestPhase::Open);
             return match known {
                 Some(known) => self.wait(&request, known).await,
                 None => Ok(()),
@@ -160,8 +163,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     }
 
     /// Whether someone who may merge has asked for a preview of this head.
-    async fn is_wanted(&self, request: &ForgeRequest) -> Result<bool, EventError> {
-        let known = self.store.request(&self.cluster, request.number).await?;
+    async fn is_wanted(&self, request: &ForgePullRequest) -> Result<bool, EventError> {
+        let known = self
+            .store
+            .pull_request(&self.cluster, request.number)
+            .await?;
         let wanted = known.and_then(|known| known.wanted);
         Ok(wanted.as_ref() == Some(&request.head))
     }
@@ -188,11 +194,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
 
     async fn read(
         &self,
-        changed: RequestChanged,
-    ) -> Result<(Option<ForgeRequest>, Next), EventError> {
-        let number = changed.request;
-        let known = self.store.request(&self.cluster, number).await?;
-        let found = self.forge.request(number).await.map_err(of_forge)?;
+        changed: PullRequestChanged,
+    ) -> Result<(Option<ForgePullRequest>, Next), EventError> {
+        let number = changed.number;
+        let known = self.store.pull_request(&self.cluster, number).await?;
+        let found = self.forge.pull_request(number).await.map_err(of_forge)?;
         let Some(request) = found else {
             return Ok((None, Next::Nothing));
         };
@@ -200,7 +206,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             self.close(known, ClosedReason::Elsewhere).await?;
             return Ok((None, Next::Nothing));
         }
-        if request.stage == forge::RequestState::Closed {
+        if request.stage == forge::PullRequestState::Closed {
             let known = self.typed_late(&request, known, changed.comment).await?;
             self.close(known, ClosedReason::Closed).await?;
             return Ok((None, Next::Nothing));
@@ -216,37 +222,42 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             }
         }
         let next = match &request.stage {
-            forge::RequestState::Merged(commit) => {
+            forge::PullRequestState::Merged(commit) => {
                 self.merged(&request, known, commit.as_deref()).await?;
                 Next::Nothing
             }
-            forge::RequestState::Closed => Next::Nothing,
-            forge::RequestState::Open => self.preview_open_request(&request, known).await?,
+            forge::PullRequestState::Closed => Next::Nothing,
+            forge::PullRequestState::Open => {
+                self.preview_open_pull_request(&request, known).await?
+            }
         };
         Ok((Some(request), next))
     }
 
     /// Replaces our comment, whose preview is no longer valid. The commit's status stays: the same
-    /// commit may be in another request, or this one may be reopened while no worker runs.
+    /// commit may be in another pull request, or this one may be reopened while no worker runs.
     async fn close(
         &self,
         known: Option<PullRequestRecord>,
         why: ClosedReason,
     ) -> Result<(), EventError> {
-        let Some(mut known) = known.filter(|known| known.stage != RequestPhase::Over) else {
+        let Some(mut known) = known.filter(|known| known.stage != PullRequestPhase::Over) else {
             return Ok(());
         };
         if known.comment.is_some() {
             let text = closed_comment(&self.cluster, why, &self.limits);
             self.say_in_place(&mut known, &text, true).await?;
         }
-        known.stage = RequestPhase::Over;
-        Ok(self.store.remember_request(&self.cluster, &known).await?)
+        known.stage = PullRequestPhase::Over;
+        Ok(self
+            .store
+            .remember_pull_request(&self.cluster, &known)
+            .await?)
     }
 
-    async fn preview_open_request(
+    async fn preview_open_pull_request(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         mut known: PullRequestRecord,
     ) -> Result<Next, EventError> {
         if request.head.is_empty() {
@@ -254,7 +265,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
                 "the forge does not know its head yet".to_owned(),
             ));
         }
-        known.stage = RequestPhase::Open;
+        known.stage = PullRequestPhase::Open;
         let withheld = self.policy.withholds(&self.forge, request, &known).await?;
         if let Some(why) = withheld {
             let preview = self.blank(request, Verdict::Withheld { why });
@@ -278,30 +289,34 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         }
         let checking = self.blank(request, Verdict::Checking);
         self.status(&request.head, &mut known, &checking).await?;
-        self.store.remember_request(&self.cluster, &known).await?;
+        self.store
+            .remember_pull_request(&self.cluster, &known)
+            .await?;
         Ok(Next::Look)
     }
 
     /// Postpones the preview until the active roll has ended, because nodes amid a roll have
-    /// neither the old state nor the new. The end of a worker's roll wakes the request; for an
+    /// neither the old state nor the new. The end of a worker's roll wakes the pull request; for an
     /// operator's roll it is retried.
     async fn wait(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         mut known: PullRequestRecord,
     ) -> Result<(), EventError> {
         let status = status_waiting(&self.cluster, known.held.as_deref());
         self.set_status(&request.head, &mut known, status, None)
             .await?;
         self.say_waiting(request, &mut known).await?;
-        self.store.remember_request(&self.cluster, &known).await?;
+        self.store
+            .remember_pull_request(&self.cluster, &known)
+            .await?;
         let why = "a roll is in progress".to_owned();
         Err(EventError::RetryAfter(ROLLING, why))
     }
 
     async fn is_behind(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &PullRequestRecord,
     ) -> Result<bool, EventError> {
         let base = self.source.fetch_once().await;
@@ -310,8 +325,8 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         Ok(known.is_behind(&request.head, &base, settled))
     }
 
-    pub(super) fn blank(&self, request: &ForgeRequest, verdict: Verdict) -> Preview {
-        let asked = Request {
+    pub(super) fn blank(&self, request: &ForgePullRequest, verdict: Verdict) -> Preview {
+        let asked = PullRequest {
             number: request.number,
             head: request.head.clone(),
             base: String::new(),
@@ -320,25 +335,25 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         Preview::new(self.cluster.clone(), asked, verdict)
     }
 
-    /// Publishes a preview, unless the request has changed since, here or at another worker. That
-    /// change has an event of its own.
+    /// Publishes a preview, unless the pull request has changed since, here or at another worker.
+    /// That change has an event of its own.
     async fn publish_preview(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         preview: Preview,
         settled: Option<Timestamp>,
     ) -> Result<(), EventError> {
         let number = request.number;
-        let known = self.store.request(&self.cluster, number).await?;
+        let known = self.store.pull_request(&self.cluster, number).await?;
         let mut known = known.unwrap_or_else(|| PullRequestRecord::new(number));
-        let now = self.forge.request(number).await.map_err(of_forge)?;
-        let is_unchanged = |now: &ForgeRequest| {
-            let heads = [&request.head, &preview.request.head];
-            now.stage == forge::RequestState::Open
+        let now = self.forge.pull_request(number).await.map_err(of_forge)?;
+        let is_unchanged = |now: &ForgePullRequest| {
+            let heads = [&request.head, &preview.pull_request.head];
+            now.stage == forge::PullRequestState::Open
                 && now.branch == self.branch
                 && heads.contains(&&now.head)
         };
-        if known.stage != RequestPhase::Open
+        if known.stage != PullRequestPhase::Open
             || !now.is_some_and(|now| is_unchanged(&now))
             || self.is_overtaken(&known, &preview).await?
         {
@@ -367,8 +382,8 @@ fn is_whole(preview: &Preview) -> bool {
     preview.left_out == 0 || !preview.diffs.is_empty()
 }
 
-/// Whether the preview is a result that can be published again. Else the request must be previewed
-/// again.
+/// Whether the preview is a result that can be published again. Else the pull request must be
+/// previewed again.
 pub(super) fn is_final(preview: &Preview) -> bool {
     match preview.verdict {
         Verdict::Checking

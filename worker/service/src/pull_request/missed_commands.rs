@@ -1,19 +1,19 @@
 //! Finds commands whose webhook was lost: comments with a higher number than the last one read. For
-//! a request without a record, only comments since the last poll count, so that a worker that lost
-//! its database does not run old commands again.
+//! a pull request without a record, only comments since the last poll count, so that a worker that
+//! lost its database does not run old commands again.
 
 use jiff::Timestamp;
 use windlass_adapters::ports::forge::{Comment, ForgeWriter};
-use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
+use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 use windlass_report::preview::comment;
 
-use super::comment_commands::RequestCommand;
+use super::comment_commands::PullRequestCommand;
 use super::error::of_forge;
 use super::handler::{Previewer, PullRequestHandler, is_final};
 use super::sticky_comment::ours;
 use crate::pipeline::error::EventError;
 
-/// What a search of a request's comments found.
+/// What a search of a pull request's comments found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MissedCommands {
     /// The comments with commands that no worker has carried out, the oldest first.
@@ -33,7 +33,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         self.state.begin();
         let turn = self.turn(number);
         let _mine = turn.lock().await;
-        let known = self.store.request(&self.cluster, number).await?;
+        let known = self.store.pull_request(&self.cluster, number).await?;
         let known = known.unwrap_or_else(|| PullRequestRecord::new(number));
         let comments = self.forge.comments(number).await.map_err(of_forge)?;
         let me = self.me().await?;
@@ -48,7 +48,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             is_new(comment)
                 && comment.author != me
                 && !known.answered.contains(&comment.id)
-                && RequestCommand::typed(comment, self.among()).is_some()
+                && PullRequestCommand::typed(comment, self.among()).is_some()
         });
         Ok(MissedCommands {
             comments: missed.map(|comment| comment.id).collect(),
@@ -60,12 +60,15 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// and updates the one that stays.
     async fn keep_one(&self, mut known: PullRequestRecord) -> Result<(), EventError> {
         let finished = known.preview.as_ref().filter(|preview| is_final(preview));
-        let Some(preview) = finished.filter(|_| known.stage == RequestPhase::Open) else {
+        let Some(preview) = finished.filter(|_| known.stage == PullRequestPhase::Open) else {
             return Ok(());
         };
         let text = comment(preview, &self.limits);
         known.comment = self.one_comment(known.number, &text).await?;
-        Ok(self.store.remember_request(&self.cluster, &known).await?)
+        Ok(self
+            .store
+            .remember_pull_request(&self.cluster, &known)
+            .await?)
     }
 
     /// Records the comments as read once their events are queued, so that no later poll finds them
@@ -77,11 +80,13 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     ) -> Result<(), EventError> {
         let turn = self.turn(number);
         let _mine = turn.lock().await;
-        let known = self.store.request(&self.cluster, number).await?;
+        let known = self.store.pull_request(&self.cluster, number).await?;
         let mut known = known.unwrap_or_else(|| PullRequestRecord::new(number));
         if known.heard < missed.newest {
             known.heard = missed.newest;
-            self.store.remember_request(&self.cluster, &known).await?;
+            self.store
+                .remember_pull_request(&self.cluster, &known)
+                .await?;
         }
         Ok(())
     }

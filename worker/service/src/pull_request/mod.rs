@@ -5,7 +5,7 @@
 pub mod comment_commands;
 pub mod error;
 pub mod handler;
-pub mod merged_requests;
+pub mod merged_pull_requests;
 pub mod missed_commands;
 pub mod poller;
 pub mod post_merge;

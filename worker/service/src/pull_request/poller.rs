@@ -1,4 +1,5 @@
-//! Polls the forge for changes whose webhook was lost, and wakes requests when a roll has ended.
+//! Polls the forge for changes whose webhook was lost, and wakes pull requests when a roll has
+//! ended.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,10 +11,12 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use uuid::Uuid;
 use windlass_adapters::forge::ForgeClient;
-use windlass_adapters::ports::forge::{ForgeError, ForgeReader as _, ListedRequest};
-use windlass_adapters::queue::{Event, EventKind, EventQueue as _, QueueBackend, RequestChanged};
+use windlass_adapters::ports::forge::{ForgeError, ForgeReader as _, ListedPullRequest};
+use windlass_adapters::queue::{
+    Event, EventKind, EventQueue as _, PullRequestChanged, QueueBackend,
+};
+use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 use windlass_adapters::store::reports::Report;
-use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_model::ids::ClusterName;
 use windlass_report::preview::CommitStatus;
 
@@ -25,7 +28,7 @@ use crate::preview::setup::PreviewRunner;
 use crate::pull_request::error::of_forge;
 use crate::pull_request::handler::PullRequestHandler;
 
-/// How often to check for new reports, which merged requests wait for.
+/// How often to check for new reports, which merged pull requests wait for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How much the forge's clock and ours may differ.
@@ -34,22 +37,22 @@ const CLOCK_DIFFERENCE: Duration = Duration::from_secs(60);
 /// How long after a change a forge's list may keep that time, although another change followed.
 const UPDATE_DELAY: Duration = Duration::from_secs(60);
 
-/// What the worker needs for the requests of one cluster.
+/// What the worker needs for the pull requests of one cluster.
 pub(crate) type ClusterHandler = PullRequestHandler<ForgeClient, PreviewRunner<SshReadOnlyFleet>>;
 
 /// Publishes events for what a lost webhook missed, and for rolls that have ended.
 pub(crate) struct Poller {
     pub(crate) queue: QueueBackend,
     pub(crate) handler: Arc<ClusterHandler>,
-    /// Notified when the watched branch may have moved, because open requests are previewed against
-    /// it.
+    /// Notified when the watched branch may have moved, because open pull requests are previewed
+    /// against it.
     pub(crate) moved: Arc<Notify>,
     /// Commands from before this time are ignored if the forge was never polled before.
     pub(crate) started: Timestamp,
     pub(crate) every: Duration,
 }
 
-/// What a request is to be previewed with: head, base, and when the last roll had ended.
+/// What a pull request is to be previewed with: head, base, and when the last roll had ended.
 type Wanted = (String, String, Option<Timestamp>);
 
 /// What was published last, so that the same event is not published twice while it waits in the
@@ -72,7 +75,8 @@ struct PollState {
     merge_queue_error: Option<ForgeError>,
 }
 
-/// When a request's comments were read, and its `updated` value in the forge's list at that time.
+/// When a pull request's comments were read, and its `updated` value in the forge's list at that
+/// time.
 struct Read {
     updated: Option<String>,
     at: Timestamp,
@@ -81,7 +85,7 @@ struct Read {
 impl Read {
     /// Whether the comments must be read again. GitLab does not update the time for a change within
     /// a minute of the previous one, so a comment that follows so soon does not show in the list.
-    fn is_behind(&self, listed: &ListedRequest) -> bool {
+    fn is_behind(&self, listed: &ListedPullRequest) -> bool {
         let updated = listed.updated.as_ref();
         let at = updated.and_then(|updated| updated.parse::<Timestamp>().ok());
         updated.is_none()
@@ -166,16 +170,16 @@ impl Poller {
         pause
     }
 
-    /// Publishes events for requests whose head or base has changed since their preview, and for
-    /// those that are no longer open.
+    /// Publishes events for pull requests whose head or base has changed since their preview, and
+    /// for those that are no longer open.
     async fn changed(&self, state: &mut PollState) -> Result<(), EventError> {
         let requests = &self.handler;
-        let open = requests.forge.open_requests(&requests.branch).await;
+        let open = requests.forge.open_pull_requests(&requests.branch).await;
         let open = open.map_err(of_forge)?;
         let base = requests.source.fetch_once().await;
         let base = base.map_err(|error| EventError::Retry(error.to_string()))?;
         let settled = unresolved::settled(&requests.store, &requests.cluster).await?;
-        let known = requests.store.requests(&requests.cluster).await?;
+        let known = requests.store.pull_requests(&requests.cluster).await?;
         self.find_commands(&open, &known, state).await?;
         for listed in &open {
             let record = known.iter().find(|known| known.number == listed.number);
@@ -189,11 +193,11 @@ impl Poller {
             }
         }
         let gone = known.iter().filter(|known| {
-            known.stage == RequestPhase::Open
+            known.stage == PullRequestPhase::Open
                 && !open.iter().any(|open| open.number == known.number)
         });
         for known in gone {
-            // If this fails, the next poll finds the request again.
+            // If this fails, the next poll finds the pull request again.
             self.publish(known.number, None).await;
             state.looks.remove(&known.number);
         }
@@ -216,10 +220,10 @@ impl Poller {
         state.merge_queue_error = error;
     }
 
-    /// Finds commands whose webhook was lost, in requests whose comments may have changed.
+    /// Finds commands whose webhook was lost, in pull requests whose comments may have changed.
     async fn find_commands(
         &self,
-        open: &[ListedRequest],
+        open: &[ListedPullRequest],
         known: &[PullRequestRecord],
         state: &mut PollState,
     ) -> Result<(), EventError> {
@@ -238,12 +242,12 @@ impl Poller {
         state
             .read
             .retain(|number, _| open.iter().any(|open| open.number == *number));
-        // A merged request may wait for a command, and the list of open requests omits it.
+        // A merged pull request may wait for a command, and the list of open requests omits it.
         let is_open = |number| open.iter().any(|open| open.number == number);
         let unlisted = known.iter().filter(|known| match known.stage {
-            RequestPhase::Merged => true,
-            RequestPhase::Open => !is_open(known.number),
-            RequestPhase::Over => false,
+            PullRequestPhase::Merged => true,
+            PullRequestPhase::Open => !is_open(known.number),
+            PullRequestPhase::Over => false,
         });
         for known in unlisted {
             if self.is_there(known).await? {
@@ -257,26 +261,27 @@ impl Poller {
         Ok(requests.store.listen(cluster, now).await?)
     }
 
-    /// Whether the request still exists. Forges can delete one; since they listed the others a
+    /// Whether the pull request still exists. Forges can delete one; since they listed the others a
     /// moment ago, our account has access, and the request is really gone. An open one is over
     /// then. A merged one keeps its record, because it may be held.
     async fn is_there(&self, known: &PullRequestRecord) -> Result<bool, EventError> {
         let (requests, cluster) = (&self.handler, self.cluster());
-        let found = requests.forge.request(known.number).await;
+        let found = requests.forge.pull_request(known.number).await;
         if found.map_err(of_forge)?.is_some() {
             return Ok(true);
         }
-        if known.stage == RequestPhase::Merged {
+        if known.stage == PullRequestPhase::Merged {
             return Ok(false);
         }
         tracing::info!(cluster = %cluster, request = known.number, "the pull request was deleted at the forge");
         let mut over = known.clone();
-        over.stage = RequestPhase::Over;
-        requests.store.remember_request(cluster, &over).await?;
+        over.stage = PullRequestPhase::Over;
+        requests.store.remember_pull_request(cluster, &over).await?;
         Ok(false)
     }
 
-    /// Sets the rolled commit's status. The comments of merged requests follow with the details.
+    /// Sets the rolled commit's status. The comments of merged pull requests follow with the
+    /// details.
     async fn set_commit_status(&self, state: &mut PollState, report: i64) {
         let (store, cluster) = (&self.handler.store, self.cluster());
         state.untold = None;
@@ -288,15 +293,15 @@ impl Poller {
         }
     }
 
-    /// Finds requests that were closed at the last poll, and were reopened and merged since.
+    /// Finds pull requests that were closed at the last poll, and were reopened and merged since.
     async fn catch_up(&self, since: Timestamp) -> Result<(), EventError> {
         let (requests, cluster) = (&self.handler, self.cluster());
-        let merged = requests.forge.merged_requests(&requests.branch).await;
+        let merged = requests.forge.merged_pull_requests(&requests.branch).await;
         for merged in merged.map_err(of_forge)? {
-            let known = requests.store.request(cluster, merged.number).await?;
-            if known
-                .is_some_and(|known| known.stage == RequestPhase::Over && known.merged.is_none())
-            {
+            let known = requests.store.pull_request(cluster, merged.number).await?;
+            if known.is_some_and(|known| {
+                known.stage == PullRequestPhase::Over && known.merged.is_none()
+            }) {
                 self.publish_missed_commands(merged.number, since).await?;
                 self.publish(merged.number, None).await;
             }
@@ -318,8 +323,8 @@ impl Poller {
         self.handler.mark_received(number, &missed).await
     }
 
-    /// Checks whether a roll has ended. If so, publishes events for the requests that waited for
-    /// it, and for those that were planned before it.
+    /// Checks whether a roll has ended. If so, publishes events for the pull requests that waited
+    /// for it, and for those that were planned before it.
     async fn check_reports(&self, state: &mut PollState) {
         let (store, cluster) = (&self.handler.store, self.cluster());
         let latest = store.report_stored_last(cluster).await;
@@ -337,7 +342,7 @@ impl Poller {
         let report = store.report(id).await.ok().flatten();
         state.deploying = report.filter(|report| self.handler.is_deploying(report));
         let (Ok(known), Ok(settled)) = (
-            store.requests(cluster).await,
+            store.pull_requests(cluster).await,
             unresolved::settled(store, cluster).await,
         ) else {
             return;
@@ -349,14 +354,14 @@ impl Poller {
             let (head, base) = (&known.head, &known.base);
             let look = (head.clone(), base.clone(), settled);
             let is_due = match known.stage {
-                RequestPhase::Merged => true,
-                RequestPhase::Open => {
-                    // A request without a head has waited for its first preview since the roll
+                PullRequestPhase::Merged => true,
+                PullRequestPhase::Open => {
+                    // A pull request without a head has waited for its first preview since the roll
                     // began.
                     (head.is_empty() || known.is_behind(head, base, settled))
                         && state.looks.get(&known.number) != Some(&look)
                 }
-                RequestPhase::Over => false,
+                PullRequestPhase::Over => false,
             };
             if !is_due {
                 continue;
@@ -364,7 +369,7 @@ impl Poller {
             if !self.publish(known.number, None).await {
                 return;
             }
-            if known.stage == RequestPhase::Open {
+            if known.stage == PullRequestPhase::Open {
                 state.looks.insert(known.number, look);
             }
         }
@@ -378,11 +383,8 @@ impl Poller {
             Some(comment) => format!("{}-{number}-comment-{comment}", self.cluster()),
             None => Uuid::new_v4().to_string(),
         };
-        let event = Event::new(EventKind::Request, "/poll", self.cluster(), id);
-        let changed = RequestChanged {
-            request: number,
-            comment,
-        };
+        let event = Event::new(EventKind::PullRequest, "/poll", self.cluster(), id);
+        let changed = PullRequestChanged { number, comment };
         let event = event.with(json!(changed));
         let published = self.queue.publish(&event).await;
         if let Err(error) = &published {
@@ -399,7 +401,7 @@ mod tests {
     #[test]
     fn comments_are_read_once_more_when_a_later_one_may_not_have_been_noted() {
         let at = |time: &str| format!("2026-01-01T{time}Z");
-        let listed = |updated: &str| ListedRequest {
+        let listed = |updated: &str| ListedPullRequest {
             number: 1,
             head: String::new(),
             updated: Some(updated.to_owned()),
@@ -425,7 +427,7 @@ mod tests {
             updated: None,
             at: Timestamp::now(),
         };
-        let unknown = ListedRequest {
+        let unknown = ListedPullRequest {
             updated: None,
             ..listed("")
         };

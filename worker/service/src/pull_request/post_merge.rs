@@ -1,21 +1,21 @@
-//! Reports the roll of a merged request in its comment and status. The first report that contains
-//! the merge counts; where that roll waited or was retried, or a later commit was rolled out, a later one.
-//! Where a person must act, a
+//! Reports the roll of a merged pull request in its comment and status. The first report that
+//! contains the merge counts; where that roll waited or was retried, or a later commit was rolled
+//! out, a later one. Where a person must act, a
 //! notice follows: a new comment, because forges send no mail for an edited one.
 
 use std::collections::BTreeSet;
 
 use windlass_adapters::git::mirror::BranchMove;
-use windlass_adapters::ports::forge::{ForgeRequest, ForgeWriter};
+use windlass_adapters::ports::forge::{ForgePullRequest, ForgeWriter};
 use windlass_adapters::queue::EventKind;
+use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 use windlass_adapters::store::reports::Report;
-use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::ReviewState;
 use windlass_model::finding::Severity;
 use windlass_model::ids::{Digest, is_full_commit};
 use windlass_report::preview::{
-    CommentMetadata, MergeResult, PostMerge, Preview, Request, Sequel, Verdict, comment_merged,
+    CommentMetadata, MergeResult, PostMerge, Preview, PullRequest, Sequel, Verdict, comment_merged,
     noticed, repeats, result_comment, result_notice, result_status, status_merged, waits,
 };
 
@@ -37,16 +37,16 @@ struct Found {
 impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     pub(super) async fn merged(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         mut known: PullRequestRecord,
         commit: Option<&str>,
     ) -> Result<(), EventError> {
-        if known.stage == RequestPhase::Over && known.merged.is_some() {
+        if known.stage == PullRequestPhase::Over && known.merged.is_some() {
             return Ok(());
         }
         // If the forge does not name the merge's commit, the head stands for it.
         let commit = commit.unwrap_or(&request.head).to_owned();
-        known.stage = RequestPhase::Merged;
+        known.stage = PullRequestPhase::Merged;
         known.merged = Some(commit.clone());
         match self.report(&commit, known.told.as_deref()).await? {
             Some(found) => self.publish_outcome(request, known, &found).await,
@@ -56,20 +56,23 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
                 if !self.store.forgets_reports(&self.cluster).await? {
                     return Ok(());
                 }
-                known.stage = RequestPhase::Over;
-                Ok(self.store.remember_request(&self.cluster, &known).await?)
+                known.stage = PullRequestPhase::Over;
+                Ok(self
+                    .store
+                    .remember_pull_request(&self.cluster, &known)
+                    .await?)
             }
             None => self.publish_waiting(request, known).await,
         }
     }
 
     /// Sets the outcome as the status of the rolled commit. A commit that was pushed without a
-    /// request has no other report at the forge.
+    /// pull request has no other report at the forge.
     pub async fn tell_commit(&self, report: &Report) -> Result<(), EventError> {
         if !is_full_commit(&report.commit) || report.is_refused_rollback() {
             return Ok(());
         }
-        let no_request = Request {
+        let no_request = PullRequest {
             number: 0,
             head: report.commit.clone(),
             base: String::new(),
@@ -93,7 +96,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
 
     async fn publish_waiting(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         mut known: PullRequestRecord,
     ) -> Result<(), EventError> {
         let shown = self.shown(&known).await?;
@@ -104,14 +107,17 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             self.set_status(&request.head, &mut known, status, None)
                 .await?;
         }
-        Ok(self.store.remember_request(&self.cluster, &known).await?)
+        Ok(self
+            .store
+            .remember_pull_request(&self.cluster, &known)
+            .await?)
     }
 
     /// Says in the comment that the merge waits for its roll. `shown`: what the comment shows, which
-    /// counts as reviewed. So it stays where another worker has previewed the request since.
+    /// counts as reviewed. So it stays where another worker has previewed the pull request since.
     async fn say_merged(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         shown: Option<CommentMetadata>,
     ) -> Result<(), EventError> {
@@ -122,7 +128,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         if shown.and_then(|shown| shown.reviewable()) != reviewed.reviewable() {
             return Ok(());
         }
-        if reviewed.request.head != request.head {
+        if reviewed.pull_request.head != request.head {
             // What the commits after it change is not known.
             reviewed.verdict = Verdict::Checking;
             reviewed.effects.clear();
@@ -133,7 +139,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
 
     async fn publish_outcome(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         mut known: PullRequestRecord,
         Found { report, is_late }: &Found,
     ) -> Result<(), EventError> {
@@ -182,15 +188,21 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
                 self.notify(request.number, &result).await?;
             }
             if !has_ended {
-                return Ok(self.store.remember_request(&self.cluster, &known).await?);
+                return Ok(self
+                    .store
+                    .remember_pull_request(&self.cluster, &known)
+                    .await?);
             }
             known.told.clone_from(&report.roll);
             known.waits = waiting(report, planned.as_ref(), request.number);
         }
         if is_good(&report.outcome) {
-            known.stage = RequestPhase::Over;
+            known.stage = PullRequestPhase::Over;
         }
-        Ok(self.store.remember_request(&self.cluster, &known).await?)
+        Ok(self
+            .store
+            .remember_pull_request(&self.cluster, &known)
+            .await?)
     }
 
     /// Writes the notice, if a person must act and was not told of it yet.
@@ -212,7 +224,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         let Some(reviewed) = report.reviewed else {
             return Ok(None);
         };
-        let number = preview.request.number;
+        let number = preview.pull_request.number;
         let latest = self.store.latest_preview(&self.cluster, number).await?;
         let Some((latest, planned)) = latest.and_then(|it| Some((it.reviewable()?, it))) else {
             return Ok(None);
@@ -226,7 +238,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         // It was released, and then rolled together with later merges.
         let is_after = match merged {
             Some(merged) if !waits(&report.outcome) => {
-                self.contains(&planned.request.base, merged).await
+                self.contains(&planned.pull_request.base, merged).await
             }
             _ => false,
         };
@@ -322,7 +334,7 @@ impl Seen {
     }
 }
 
-/// What of this request waits for a release, if anything.
+/// What of this pull request waits for a release, if anything.
 fn waiting(report: &Report, planned: Option<&Preview>, request: u64) -> Option<Digest> {
     let Outcome::Refused { findings } = &report.outcome else {
         return None;

@@ -1,8 +1,8 @@
-//! Decides whose requests are previewed without a command. A preview renders a stranger's templates
-//! and takes processor time, so the operator chooses who gets one unasked.
+//! Decides whose pull requests are previewed without a command. A preview renders a stranger's
+//! templates and takes processor time, so the operator chooses who gets one unasked.
 
-use windlass_adapters::ports::forge::{ForgeReader, ForgeRequest, MergeRight};
-use windlass_adapters::store::requests::PullRequestRecord;
+use windlass_adapters::ports::forge::{ForgePullRequest, ForgeReader, MergeRight};
+use windlass_adapters::store::pull_requests::PullRequestRecord;
 
 use super::error::of_forge;
 use crate::pipeline::error::EventError;
@@ -23,11 +23,11 @@ pub struct PreviewPolicy {
 }
 
 impl PreviewPolicy {
-    /// `None`: the request is previewed. Else the reason why not.
+    /// `None`: the pull request is previewed. Else the reason why not.
     pub(super) async fn withholds<F: ForgeReader>(
         &self,
         forge: &F,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &PullRequestRecord,
     ) -> Result<Option<String>, EventError> {
         // A person who may merge has seen this head, and asked for its preview. A later push needs
@@ -53,11 +53,11 @@ impl PreviewPolicy {
         Ok(Some(why))
     }
 
-    /// Whether the author of a request that is not withheld may merge.
+    /// Whether the author of a pull request that is not withheld may merge.
     pub(super) async fn trusts_author<F: ForgeReader>(
         &self,
         forge: &F,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
     ) -> bool {
         // Else it would be withheld, or someone who may merge has asked for its preview.
         if self.from == Who::Members && !self.lists(request) {
@@ -67,7 +67,7 @@ impl PreviewPolicy {
         matches!(may, Ok(MergeRight::Yes))
     }
 
-    fn lists(&self, request: &ForgeRequest) -> bool {
+    fn lists(&self, request: &ForgePullRequest) -> bool {
         let login = &request.author.login;
         let mut authors = self.authors.iter();
         authors.any(|author| author.eq_ignore_ascii_case(login))

@@ -1,8 +1,10 @@
-//! Publishes the comment and the status of a request. Both are edited in place, so that a request
-//! does not fill with comments.
+//! Publishes the comment and the status of a pull request. Both are edited in place, so that a
+//! request does not fill with comments.
 
-use windlass_adapters::ports::forge::{Account, Comment, ForgeError, ForgeRequest, ForgeWriter};
-use windlass_adapters::store::requests::PullRequestRecord;
+use windlass_adapters::ports::forge::{
+    Account, Comment, ForgeError, ForgePullRequest, ForgeWriter,
+};
+use windlass_adapters::store::pull_requests::PullRequestRecord;
 use windlass_report::preview::{CommitStatus, Preview, Verdict, comment, comment_waiting, status};
 
 use super::error::of_forge;
@@ -14,7 +16,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// Publishes what merging would do, and stores it.
     pub(super) async fn post(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         mut known: PullRequestRecord,
         mut preview: Preview,
     ) -> Result<(), EventError> {
@@ -32,22 +34,25 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         self.say_in_place(&mut known, &text, quiet).await?;
         self.status(&request.head, &mut known, &preview).await?;
         known.head.clone_from(&request.head);
-        known.base.clone_from(&preview.request.base);
+        known.base.clone_from(&preview.pull_request.base);
         known.preview = Some(preview);
-        Ok(self.store.remember_request(&self.cluster, &known).await?)
+        Ok(self
+            .store
+            .remember_pull_request(&self.cluster, &known)
+            .await?)
     }
 
     /// Says above the last preview that a newer commit waits for a roll to end.
     pub(super) async fn say_waiting(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
     ) -> Result<(), EventError> {
-        let is_older = |last: &&Preview| is_final(last) && last.request.head != request.head;
+        let is_older = |last: &&Preview| is_final(last) && last.pull_request.head != request.head;
         let Some(mut last) = known.preview.as_ref().filter(is_older).cloned() else {
             return Ok(());
         };
-        // Another worker may have previewed the request since.
+        // Another worker may have previewed the pull request since.
         let shown = self.shown(known).await?;
         if shown.and_then(|shown| shown.reviewable()) != last.reviewable() {
             return Ok(());
@@ -90,7 +95,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         Ok(())
     }
 
-    /// Logs once for each request, and once for all commits of the branch.
+    /// Logs once for each pull request, and once for all commits of the branch.
     fn log_refused_status(&self, commit: &str, known: &PullRequestRecord, error: &ForgeError) {
         let of_branch = known.merged.is_some() && known.head != commit;
         let hint = match error {

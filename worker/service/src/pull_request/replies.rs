@@ -1,9 +1,10 @@
 //! Writes each reply to a command once, and each notice after a merge, however many workers handle
 //! the event. A worker may die between writing one and recording it, and the record may not be
-//! replicated yet. So only the request itself counts: comments by our account with the same marker.
+//! replicated yet. So only the pull request itself counts: comments by our account with the same
+//! marker.
 
 use windlass_adapters::ports::forge::{Account, Comment, ForgeWriter, MergeRight};
-use windlass_adapters::store::requests::PullRequestRecord;
+use windlass_adapters::store::pull_requests::PullRequestRecord;
 use windlass_report::preview::{answered_comment, reply};
 
 use super::error::of_forge;
@@ -46,7 +47,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     }
 
     /// Refuses a command, with one reply for each person, so that a stranger cannot make the worker
-    /// fill a request with comments.
+    /// fill a pull request with comments.
     pub(super) async fn decline(
         &self,
         known: &mut PullRequestRecord,
@@ -73,7 +74,10 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         comment: u64,
     ) -> Result<(), EventError> {
         known.answered.push(comment);
-        Ok(self.store.remember_request(&self.cluster, known).await?)
+        Ok(self
+            .store
+            .remember_pull_request(&self.cluster, known)
+            .await?)
     }
 
     /// Our comments for whose text `is_it` holds, the oldest first.

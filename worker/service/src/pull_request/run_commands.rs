@@ -3,16 +3,16 @@
 
 use serde_json::json;
 use windlass_adapters::ports::forge::{
-    Comment, ForgeRequest, ForgeWriter, MergeRight, RequestState,
+    Comment, ForgePullRequest, ForgeWriter, MergeRight, PullRequestState,
 };
 use windlass_adapters::queue::{Event, EventKind, OperatorRequest};
-use windlass_adapters::store::requests::{self as store, PullRequestRecord};
+use windlass_adapters::store::pull_requests::{self as store, PullRequestRecord};
 use windlass_engine::acceptance::reported;
 use windlass_model::codes;
 use windlass_model::ids::{ClusterName, Digest, short_commit};
 use windlass_report::preview::{TypedCommand, status_typed};
 
-use super::comment_commands::RequestCommand;
+use super::comment_commands::PullRequestCommand;
 use super::error::of_forge;
 use super::handler::{Next, Previewer, PullRequestHandler};
 use crate::deploy::acceptance;
@@ -22,7 +22,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// Carries out a comment's commands, if its author may merge.
     pub(super) async fn command(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         comment: u64,
     ) -> Result<Next, EventError> {
@@ -43,10 +43,10 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         Ok(next.unwrap_or(Next::Look))
     }
 
-    /// Commands in a closed request get a reply too.
+    /// Commands in a closed pull request get a reply too.
     pub(super) async fn typed_late(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: Option<PullRequestRecord>,
         comment: Option<u64>,
     ) -> Result<Option<PullRequestRecord>, EventError> {
@@ -70,8 +70,8 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         comments.retain(|comment| comment.author != me);
         match known.heard {
             Some(heard) => comments.retain(|comment| comment.id > heard),
-            // Without a record of the request only the newest comment counts: old commands must not
-            // run again.
+            // Without a record of the pull request only the newest comment counts: old commands
+            // must not run again.
             None => drop(comments.drain(..comments.len().saturating_sub(1))),
         }
         comments.retain(|it| it.is_numbered() && !known.answered.contains(&it.id));
@@ -80,11 +80,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
 
     async fn carry_out(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         comment: Comment,
     ) -> Result<Next, EventError> {
-        let Some(mut commands) = RequestCommand::typed(&comment, self.among()) else {
+        let Some(mut commands) = PullRequestCommand::typed(&comment, self.among()) else {
             return Ok(Next::Look);
         };
         if comment.author == self.me().await? {
@@ -93,7 +93,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         let may = self.forge.may_merge(&comment.author, &request.branch).await;
         let may = may.map_err(of_forge)?;
         if matches!(may, MergeRight::Unseen(_)) {
-            commands.retain(|command| *command == RequestCommand::Hold);
+            commands.retain(|command| *command == PullRequestCommand::Hold);
         }
         if may == MergeRight::No || commands.is_empty() {
             tracing::info!(cluster = %self.cluster, request = request.number, by = comment.author.login, "declining a command: its author may not merge");
@@ -119,53 +119,53 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// Carries out one command, and returns the text of a reply, if any.
     async fn run_one(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
-        (comment, command): (&Comment, RequestCommand),
+        (comment, command): (&Comment, PullRequestCommand),
     ) -> Result<(Next, Option<String>), EventError> {
         let by = comment.author.login.as_str();
         Ok(match command {
-            RequestCommand::Preview(_) if request.stage == RequestState::Closed => {
+            PullRequestCommand::Preview(_) if request.stage == PullRequestState::Closed => {
                 let words = "The pull request is closed. It is checked when it is reopened.";
                 (Next::Nothing, Some(words.to_owned()))
             }
-            RequestCommand::Preview(named) => {
+            PullRequestCommand::Preview(named) => {
                 known.preview = None;
                 let words = self.preview_on_request(request, known, (comment, named.as_deref()));
                 (Next::Look, words.await?)
             }
-            RequestCommand::Retry => {
+            PullRequestCommand::Retry => {
                 let event = retry(&self.cluster, (request.number, comment.id));
                 self.publish(&event).await?;
                 self.start_rolling(request, known, (TypedCommand::Retry, by))
                     .await?;
                 (Next::Nothing, None)
             }
-            RequestCommand::Accept => {
+            PullRequestCommand::Accept => {
                 let words = self.accept(request, known, comment).await?;
                 (Next::Nothing, words.map(str::to_owned))
             }
-            RequestCommand::Hold if is_rolled(request, known) => {
+            PullRequestCommand::Hold if is_rolled(request, known) => {
                 let words = "It was rolled already; there is nothing to hold.";
                 (Next::Nothing, Some(words.to_owned()))
             }
-            RequestCommand::Hold => {
+            PullRequestCommand::Hold => {
                 self.rule(request, known, (comment, Some(by.to_owned())))
                     .await?;
                 let words = "The pull request is closed. It stays on hold when it is reopened.";
-                let is_closed = request.stage == RequestState::Closed;
+                let is_closed = request.stage == PullRequestState::Closed;
                 (Next::Look, is_closed.then(|| words.to_owned()))
             }
-            RequestCommand::Release => {
-                // After a crash the release may be recorded already, and the request no longer
+            PullRequestCommand::Release => {
+                // After a crash the release may be recorded already, and the pull request no longer
                 // held.
                 let is_repeated = comment.is_numbered() && known.ruled >= Some(comment.id);
                 let was_held = known.held.is_some() || is_repeated;
                 self.rule(request, known, (comment, None)).await?;
                 self.release(request, known, (comment, was_held)).await?
             }
-            RequestCommand::Explain(code) => (Next::Nothing, Some(explanation(&code))),
-            RequestCommand::Unknown => {
+            PullRequestCommand::Explain(code) => (Next::Nothing, Some(explanation(&code))),
+            PullRequestCommand::Unknown => {
                 let words = "Windlass knows `windlass preview`, `windlass hold`, `windlass release`, `windlass retry`, `windlass accept` and `windlass explain CODE`.";
                 (Next::Nothing, Some(words.to_owned()))
             }
@@ -175,7 +175,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// Accepts what our comment reported when the command was typed, or returns why not.
     async fn accept(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         comment: &Comment,
     ) -> Result<Option<&'static str>, EventError> {
@@ -227,12 +227,12 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         Ok(None)
     }
 
-    /// Allows the preview of a stranger's request if the commenter has seen its head. A stranger
-    /// may have pushed since the comment was typed, and that commit must not be previewed unseen.
-    /// Where everyone gets previews, the nodes are asked more for such a head.
+    /// Allows the preview of a stranger's pull request if the commenter has seen its head. A
+    /// stranger may have pushed since the comment was typed, and that commit must not be previewed
+    /// unseen. Where everyone gets previews, the nodes are asked more for such a head.
     async fn preview_on_request(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         (comment, named): (&Comment, Option<&str>),
     ) -> Result<Option<String>, EventError> {
@@ -258,10 +258,10 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         )))
     }
 
-    /// Whether our comment showed the request's head before this comment was written.
+    /// Whether our comment showed the pull request's head before this comment was written.
     async fn showed(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &PullRequestRecord,
         comment: &Comment,
     ) -> Result<bool, EventError> {
@@ -275,7 +275,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
 
     async fn release(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         (comment, was_held): (&Comment, bool),
     ) -> Result<(Next, Option<String>), EventError> {
@@ -283,10 +283,12 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             let words = "It was rolled already; nothing waits here.";
             return Ok((Next::Nothing, Some(words.to_owned())));
         }
-        if matches!(request.stage, RequestState::Merged(_)) {
-            // Stored before the event, so that the roll does not find the request held, even if the
-            // forge is unreachable.
-            self.store.remember_request(&self.cluster, known).await?;
+        if matches!(request.stage, PullRequestState::Merged(_)) {
+            // Stored before the event, so that the roll does not find the pull request held, even
+            // if the forge is unreachable.
+            self.store
+                .remember_pull_request(&self.cluster, known)
+                .await?;
             // `known.waits` stays as our comment shows it, until a later report changes it.
             let event = release(&self.cluster, (request.number, comment.id), known.waits);
             self.publish(&event).await?;
@@ -307,11 +309,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     /// again.
     async fn start_rolling(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         (typed, by): (TypedCommand, &str),
     ) -> Result<(), EventError> {
-        if !matches!(request.stage, RequestState::Merged(_)) || is_rolled(request, known) {
+        if !matches!(request.stage, PullRequestState::Merged(_)) || is_rolled(request, known) {
             return Ok(());
         }
         let status = status_typed(&self.cluster, typed, by);
@@ -334,9 +336,9 @@ fn merge_next(one: Option<Next>, other: Next) -> Next {
     }
 }
 
-fn is_rolled(request: &ForgeRequest, known: &PullRequestRecord) -> bool {
-    let is_over = known.stage == store::RequestPhase::Over && known.merged.is_some();
-    is_over && matches!(request.stage, RequestState::Merged(_))
+fn is_rolled(request: &ForgePullRequest, known: &PullRequestRecord) -> bool {
+    let is_over = known.stage == store::PullRequestPhase::Over && known.merged.is_some();
+    is_over && matches!(request.stage, PullRequestState::Merged(_))
 }
 
 /// The event that has the branch planned again, with the bundle that was released.

@@ -3,8 +3,8 @@
 
 use windlass_adapters::git::mirror::BranchMove;
 use windlass_adapters::store::StoreError;
+use windlass_adapters::store::pull_requests::PullRequestRecord;
 use windlass_adapters::store::reports::Report;
-use windlass_adapters::store::requests::PullRequestRecord;
 use windlass_engine::roll::history::{ChangeFate, is_rejection};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::Sequel;
@@ -79,7 +79,11 @@ impl<F, P> PullRequestHandler<F, P> {
         merged: &str,
         earlier: &UnresolvedRolls,
     ) -> String {
-        let others = self.store.requests(&self.cluster).await.unwrap_or_default();
+        let others = self
+            .store
+            .pull_requests(&self.cluster)
+            .await
+            .unwrap_or_default();
         let mut commits = earlier.commits();
         commits.extend(others.into_iter().filter_map(|other| other.merged));
         commits.insert(known.base.clone());

@@ -1,16 +1,18 @@
-//! Finds the one comment that all workers share on a request. It is recognized by its marker and
-//! its author, because anyone can write the marker. If two workers begin one at the same moment,
-//! both read the comments again and keep the older one.
+//! Finds the one comment that all workers share on a pull request. It is recognized by its marker
+//! and its author, because anyone can write the marker. If two workers begin one at the same
+//! moment, both read the comments again and keep the older one.
 
 use windlass_adapters::ports::forge::{
-    Account, Comment, ForgeError, ForgeReader, ForgeRequest, ForgeWriter, MergeRight,
+    Account, Comment, ForgeError, ForgePullRequest, ForgeReader, ForgeWriter, MergeRight,
 };
 use windlass_adapters::store::Store;
-use windlass_adapters::store::requests::PullRequestRecord;
+use windlass_adapters::store::pull_requests::PullRequestRecord;
 use windlass_model::ids::ClusterName;
-use windlass_report::preview::{CommentMetadata, Preview, Request, Verdict, is_preview_comment};
+use windlass_report::preview::{
+    CommentMetadata, Preview, PullRequest, Verdict, is_preview_comment,
+};
 
-use super::comment_commands::{Among, RequestCommand};
+use super::comment_commands::{Among, PullRequestCommand};
 use super::error::of_forge;
 use super::handler::{Previewer, PullRequestHandler};
 use crate::pipeline::error::EventError;
@@ -29,8 +31,8 @@ pub(super) fn ours<'a>(
     ours
 }
 
-/// Who holds a request, and the last comment that held or released it: the recorded state, updated
-/// by later commands of people who may merge. Our own comments do not count, because the
+/// Who holds a pull request, and the last comment that held or released it: the recorded state,
+/// updated by later commands of people who may merge. Our own comments do not count, because the
 /// differences in them may contain a stranger's line that reads like a command.
 pub(super) async fn ruled<F: ForgeReader>(
     forge: &F,
@@ -44,10 +46,10 @@ pub(super) async fn ruled<F: ForgeReader>(
             continue;
         }
         // A hold or a release comes first.
-        let typed = RequestCommand::typed(comment, among).unwrap_or_default();
+        let typed = PullRequestCommand::typed(comment, among).unwrap_or_default();
         let holds = match typed.first() {
-            Some(RequestCommand::Hold) => true,
-            Some(RequestCommand::Release) => false,
+            Some(PullRequestCommand::Hold) => true,
+            Some(PullRequestCommand::Release) => false,
             _ => continue,
         };
         let may = forge.may_merge(&comment.author, branch).await?;
@@ -74,18 +76,18 @@ fn since(comments: &[Comment], ruled: u64) -> impl Iterator<Item = &Comment> {
     later.into_iter()
 }
 
-/// Names a request of a cluster.
+/// Names a pull request of a cluster.
 #[derive(Clone, Copy)]
-pub(super) struct RequestKey<'a> {
+pub(super) struct PullRequestKey<'a> {
     pub(super) cluster: &'a ClusterName,
     pub(super) branch: &'a str,
     pub(super) number: u64,
 }
 
-/// Rebuilds a request's record from its comments: from ours, and from who holds it.
+/// Rebuilds a pull request's record from its comments: from ours, and from who holds it.
 pub(super) async fn recall(
     store: &Store,
-    of: RequestKey<'_>,
+    of: PullRequestKey<'_>,
     ours: Option<&Comment>,
     (ruled, held): (Option<u64>, Option<String>),
 ) -> Result<PullRequestRecord, EventError> {
@@ -105,16 +107,17 @@ pub(super) async fn recall(
 /// The stored preview if it was replicated here, else what the comment's metadata has of it.
 async fn reviewed(
     store: &Store,
-    of: RequestKey<'_>,
+    of: PullRequestKey<'_>,
     mark: CommentMetadata,
 ) -> Result<Preview, EventError> {
     let latest = store.latest_preview(of.cluster, of.number).await?;
     let marked = (mark.bundle, mark.whole, &mark.head);
-    let is_it = |latest: &Preview| (latest.bundle, latest.whole, &latest.request.head) == marked;
+    let is_it =
+        |latest: &Preview| (latest.bundle, latest.whole, &latest.pull_request.head) == marked;
     if let Some(latest) = latest.filter(is_it) {
         return Ok(latest);
     }
-    let request = Request {
+    let request = PullRequest {
         number: of.number,
         head: mark.head,
         base: mark.base,
@@ -126,11 +129,11 @@ async fn reviewed(
 }
 
 impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
-    /// Rebuilds the record of a request that another worker handled, with who held it before the
-    /// comment whose commands are to be carried out.
+    /// Rebuilds the record of a pull request that another worker handled, with who held it before
+    /// the comment whose commands are to be carried out.
     pub(super) async fn recalled(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         before: Option<u64>,
     ) -> Result<PullRequestRecord, EventError> {
         let comments = self
@@ -148,7 +151,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         let on = (request.branch.as_str(), self.among());
         let ruled = ruled(&self.forge, on, (&earlier, &me), (None, None)).await;
         let ruled = ruled.map_err(of_forge)?;
-        let of = RequestKey {
+        let of = PullRequestKey {
             cluster: &self.cluster,
             branch: &self.branch,
             number: request.number,
@@ -156,11 +159,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         recall(&self.store, of, ours, ruled).await
     }
 
-    /// Records who holds the request. A review without a number may be older than the last hold or
-    /// release, so then all comments are read.
+    /// Records who holds the pull request. A review without a number may be older than the last
+    /// hold or release, so then all comments are read.
     pub(super) async fn rule(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         known: &mut PullRequestRecord,
         (comment, held): (&Comment, Option<String>),
     ) -> Result<(), EventError> {
@@ -222,7 +225,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
         known: &PullRequestRecord,
         preview: &Preview,
     ) -> Result<bool, EventError> {
-        let previewed = &preview.request;
+        let previewed = &preview.pull_request;
         if previewed.base.is_empty() {
             return Ok(false);
         }

@@ -113,7 +113,7 @@ pub struct DeadEvent {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CommitCredit {
     pub author: String,
-    /// Of the request, where a forge made the commit by merging one.
+    /// Of the pull request, where a forge made the commit by merging one.
     pub title: Option<String>,
 }
 

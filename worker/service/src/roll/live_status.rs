@@ -1,5 +1,5 @@
-//! The active rolls, node by node, for the API and the page. They are in memory only, because the journal has
-//! the state that a restarted worker needs.
+//! The active rolls, node by node, for the API and the web UI. They are in memory only, because the
+//! journal has the state that a restarted worker needs.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -57,7 +57,7 @@ pub(crate) struct NodeSystem {
     pub(crate) booted: Timestamp,
 }
 
-/// How far a rollback has come that a person asked for on the page.
+/// How far a rollback has come that a person asked for in the web UI.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct RollbackTurn {
     pub(crate) commit: String,

@@ -1,5 +1,6 @@
-//! Takes turns back because a person asked for it, at the command line or on the page. A node that
-//! fails does not keep the next ones from going back, unless it is a member that does not come in.
+//! Takes turns back because a person asked for it, at the command line or in the web UI. A node
+//! that fails does not keep the next ones from going back, unless it is a member that does not come
+//! in.
 
 use std::collections::{BTreeMap, BTreeSet};
 

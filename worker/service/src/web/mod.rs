@@ -4,7 +4,7 @@ pub mod api;
 pub(crate) mod application_releases;
 pub mod certificates;
 pub mod metrics;
-pub mod page;
 pub mod previews;
 pub mod reader;
 pub mod summary;
+pub mod ui;

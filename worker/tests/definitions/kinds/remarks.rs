@@ -4,7 +4,7 @@ use windlass_engine::effects::shown_between;
 use windlass_model::model;
 use windlass_render::component;
 use windlass_render::render::remarks;
-use windlass_report::preview::{CommentLimits, ForgeKind, Preview, Request, Verdict, comment};
+use windlass_report::preview::{CommentLimits, ForgeKind, Preview, PullRequest, Verdict, comment};
 
 use super::{COMPONENT, SCHEMA, findings, repository};
 use crate::definitions::copies::checkout::Checkout;
@@ -66,7 +66,7 @@ fn a_stored_preview_has_them_under_a_key_of_their_own_and_a_comment_as_text() {
             &component::load(&snapshot).0,
         )
     });
-    let request = Request {
+    let pull_request = PullRequest {
         number: 1,
         head: "a".repeat(40),
         base: "b".repeat(40),
@@ -77,7 +77,7 @@ fn a_stored_preview_has_them_under_a_key_of_their_own_and_a_comment_as_text() {
         of: 3,
         files: 3,
     };
-    let mut preview = Preview::new("example".parse().unwrap(), request, verdict);
+    let mut preview = Preview::new("example".parse().unwrap(), pull_request, verdict);
     preview.effects = shown_between(&base, &result);
     let json = serde_json::to_value(&preview).unwrap();
     assert!(json.get("effects").is_none(), "{json}");

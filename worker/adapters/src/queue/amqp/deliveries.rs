@@ -383,7 +383,7 @@ mod tests {
     fn what_nobody_begins_goes_back_and_the_same_look_waits_once() {
         let mut buffer = DeliveryBuffer::default();
         let request = |id: &str, number: u64| {
-            event(EventKind::Request, id).with(serde_json::json!({"request": number}))
+            event(EventKind::PullRequest, id).with(serde_json::json!({"request": number}))
         };
         assert_eq!(buffer.put(request("a", 12), FIRST, 1), None);
         assert_eq!(buffer.put(request("b", 13), FIRST, 2), None);

@@ -1,7 +1,8 @@
-//! Copies reports, requests and previews to every worker that shares the clusters. Each worker has
-//! its own database, and without this a merge rolled by another worker than the one that previewed
-//! it would find nothing reviewed. A row counts as pending until the broker has confirmed it, and
-//! is acknowledged once it is stored. A worker whose queue is new asks the others for all rows.
+//! Copies reports, pull requests and previews to every worker that shares the clusters. Each worker
+//! has its own database, and without this a merge rolled by another worker than the one that
+//! previewed it would find nothing reviewed. A row counts as pending until the broker has confirmed
+//! it, and is acknowledged once it is stored. A worker whose queue is new asks the others for all
+//! rows.
 //!
 //! It has a connection of its own: a queue that fails, even another worker's, must not stop the
 //! handling of events.

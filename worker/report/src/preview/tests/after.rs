@@ -210,7 +210,7 @@ fn what_is_not_as_reviewed_is_told_with_what_differs() {
         extent: Extent::default(),
         at: None,
     });
-    let never = Preview::new(cluster(), request(), Verdict::Checking);
+    let never = Preview::new(cluster(), pull_request(), Verdict::Checking);
     let waits = refused(
         DIVERGED,
         "merging request 12 rolls something else than was reviewed",
@@ -282,11 +282,11 @@ fn a_notice_is_found_by_its_roll_and_is_not_the_preview() {
     }
 }
 
-/// The words of a finding say who holds a request.
+/// The words of a finding say who holds a pull request.
 #[test]
 fn who_holds_a_merge_is_read_from_what_the_review_says() {
     let merge = Merge {
-        request: 12,
+        pull_request: 12,
         reviewed: None,
         merged: None,
         released: false,

@@ -20,8 +20,8 @@ fn with(mut preview: Preview, change: impl FnOnce(&mut Preview)) -> Preview {
 }
 
 fn in_conflict(preview: Preview) -> Preview {
-    let (branch, request) = ("a: 1\nport: 8085\n", "a: 1\nport: 8086\n");
-    let diff = ConflictDiff::between("sites/blog.yaml".to_owned(), branch, request);
+    let (branch, pull_request) = ("a: 1\nport: 8085\n", "a: 1\nport: 8086\n");
+    let diff = ConflictDiff::between("sites/blog.yaml".to_owned(), branch, pull_request);
     with(preview, |preview| preview.conflicts.extend(diff))
 }
 
@@ -31,11 +31,11 @@ fn changed_by_hand() -> Finding {
     finding.hint("bring the change into the repository")
 }
 
-/// Requests that can be merged.
+/// Pull requests that can be merged.
 fn good() -> Vec<(&'static str, Preview)> {
     let changing = || changing(OLD, NEW).0;
     let alone = || {
-        let mut alone = with_a_command(Preview::new(cluster(), request(), Verdict::NoChange));
+        let mut alone = with_a_command(Preview::new(cluster(), pull_request(), Verdict::NoChange));
         alone.verdict = alone.verdict.clone().with(&alone.commands, 3);
         alone
     };
@@ -63,12 +63,12 @@ fn good() -> Vec<(&'static str, Preview)> {
         ("command_with_a_site", with_a_command(new_site())),
         (
             "no_change",
-            Preview::new(cluster(), request(), Verdict::NoChange),
+            Preview::new(cluster(), pull_request(), Verdict::NoChange),
         ),
     ]
 }
 
-/// Requests that can be merged, and with which a person should know more.
+/// Pull requests that can be merged, and with which a person should know more.
 fn noted() -> Vec<(&'static str, Preview)> {
     let changing = || changing(OLD, NEW).0;
     vec![
@@ -130,14 +130,14 @@ fn noted() -> Vec<(&'static str, Preview)> {
     ]
 }
 
-/// Requests that cannot, or that nobody knows enough of.
+/// Pull requests that cannot, or that nobody knows enough of.
 fn others() -> Vec<(&'static str, Preview)> {
     let rejected = Finding::error(
         CHECK_REFUSED,
         "haproxy -c: 'timeout client' : unexpected extra argument 's' after value '60'.",
     );
     let why = |why: &str| why.to_owned();
-    let alone = |verdict| Preview::new(cluster(), request(), verdict);
+    let alone = |verdict| Preview::new(cluster(), pull_request(), verdict);
     vec![
         ("refused", refused()),
         (
@@ -329,7 +329,7 @@ fn each_forge_has_its_own_address_for_the_line_to_correct() {
             folder: "clusters/example".to_owned(),
             ..limits_of(kind)
         };
-        let commit = format!("{PROJECT}/{view}/{}", request().head);
+        let commit = format!("{PROJECT}/{view}/{}", pull_request().head);
         let file = "clusters/example/sites/blog.yaml";
         let link = format!("\n\n[`sites/blog.yaml`, line 2](<{commit}/{file}#L2>)\n\n");
         let text = comment(&refused(), &limits);
@@ -338,7 +338,7 @@ fn each_forge_has_its_own_address_for_the_line_to_correct() {
 }
 
 #[test]
-fn what_went_back_is_tried_again_by_a_comment_in_the_request() {
+fn what_went_back_is_tried_again_by_a_comment_in_the_pull_request() {
     let advice = format!("change it. Else {RETRIED}");
     let finding = Finding::error(QUARANTINED, "the same release was rolled back").hint(advice);
     let shown = RenderedFinding::from_finding(&finding, &Snapshot::default()).text;

@@ -1,4 +1,4 @@
-//! Checks that no text of a request gets out of its code, with a Markdown parser that shares
+//! Checks that no text of a pull request gets out of its code, with a Markdown parser that shares
 //! nothing with the code that wrote it.
 
 use proptest::prelude::*;
@@ -39,10 +39,10 @@ fn outside(markdown: &str) -> (String, Vec<String>, Vec<String>) {
 
 const OURS: &str = "https://windlass.example.org/previews/4f2a";
 
-/// The page, or the first line of a file of the project at the request's commit.
+/// The page, or the first line of a file of the project at the pull request's commit.
 fn is_ours(link: &str) -> bool {
     let file = link.strip_prefix(PROJECT).and_then(|rest| {
-        let (view, file) = rest.split_once(&request().head)?;
+        let (view, file) = rest.split_once(&pull_request().head)?;
         let is_view = ["/src/commit/", "/blob/", "/-/blob/"].contains(&view);
         file.strip_prefix('/')?
             .strip_suffix("#L1")
@@ -130,7 +130,7 @@ fn an_answer_shows_its_words_and_hides_what_it_answers() {
     }
 }
 
-/// A preview with this text wherever text of a request can stand.
+/// A preview with this text wherever text of a pull request can stand.
 fn everywhere(text: &str) -> Preview {
     let mut preview = changing(&format!("{text}\nold\n"), &format!("{text}\n{text}\n")).0;
     let hostile = || vec![text.to_owned(), text.to_owned()];
@@ -141,7 +141,7 @@ fn everywhere(text: &str) -> Preview {
         .hint(text)]);
     let snapshot = Snapshot::of_texts("c", [(text, text)]);
     preview.findings = RenderedFinding::all(&findings, &snapshot);
-    preview.request.branch = text.to_owned();
+    preview.pull_request.branch = text.to_owned();
     let roll = preview.roll.as_mut().unwrap();
     roll.skipped = vec![skipped("home", text)];
     for turn in &mut roll.turns {
@@ -344,10 +344,10 @@ fn known_tricks_do_nothing() {
 
 #[test]
 fn only_a_plain_path_at_a_whole_commit_gets_a_link() {
-    let head = request().head;
+    let head = pull_request().head;
     let is_linked = |path: &str, head: &str| {
         let mut preview = refused();
-        preview.request.head = head.to_owned();
+        preview.pull_request.head = head.to_owned();
         preview.findings[0].finding.at = Some(Location::file(path));
         let text = comment(&preview, &limits());
         let link = format!("\n[`{path}`](<{PROJECT}/blob/{head}/{path}>)\n");

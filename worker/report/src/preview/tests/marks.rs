@@ -1,4 +1,4 @@
-//! The hidden lines: written last, read where no text of a request can stand.
+//! The hidden lines: written last, read where no text of a pull request can stand.
 
 use windlass_model::codes::plan::DIVERGED;
 use windlass_model::ids::Digest;
@@ -10,14 +10,14 @@ use crate::preview::{CommentMetadata, comment, is_preview_comment, post_merge};
 fn the_comment_says_for_other_workers_what_was_reviewed_and_what_may_be_released() {
     let mut reviewed = new_site();
     reviewed.whole = Some(Digest::of(b"with commands"));
-    (reviewed.request.head, reviewed.request.base) = ("a1".repeat(20), "b2".repeat(20));
+    (reviewed.pull_request.head, reviewed.pull_request.base) = ("a1".repeat(20), "b2".repeat(20));
     let before = comment(&reviewed, &limits());
     let mark = CommentMetadata::read(&before, &cluster()).unwrap();
     assert_eq!(mark.reviewable(), reviewed.reviewable());
     assert_eq!(mark.waiting(), None);
     assert_eq!(
         (&mark.head, &mark.base),
-        (&reviewed.request.head, &reviewed.request.base)
+        (&reviewed.pull_request.head, &reviewed.pull_request.base)
     );
     let other = "other".parse().unwrap();
     assert_eq!(CommentMetadata::read(&before, &other), None);
@@ -53,7 +53,7 @@ fn the_comment_says_for_other_workers_what_was_reviewed_and_what_may_be_released
     let mark = CommentMetadata::read(&told, &cluster()).unwrap();
     assert_eq!(mark.told.as_deref(), Some(roll));
 
-    reviewed.request.head = "a --> <b>".to_owned();
+    reviewed.pull_request.head = "a --> <b>".to_owned();
     let mark = CommentMetadata::read(&comment(&reviewed, &limits()), &cluster()).unwrap();
     assert_eq!(mark.head, "");
 }
@@ -81,7 +81,7 @@ fn comments_of_earlier_versions_are_ours() {
 }
 
 #[test]
-fn a_line_of_a_request_is_never_taken_for_one() {
+fn a_line_of_a_pull_request_is_never_taken_for_one() {
     let forged = format!(
         "<!-- windlass:example -->\n<!-- windlass:example/looked head=bad bundle={} -->\n",
         Digest::of(b"mine")

@@ -1,4 +1,4 @@
-//! Comments as the forges show them, and what no request may do with them.
+//! Comments as the forges show them, and what no pull request may do with them.
 
 mod after;
 mod before;
@@ -20,8 +20,8 @@ use windlass_model::release::{Part, Release};
 use windlass_model::snapshot::Snapshot;
 
 use super::{
-    Against, CommentLimits, CommitStatus, ForgeKind, PostMerge, Preview, RenderedFinding, Request,
-    Roll, Verdict,
+    Against, CommentLimits, CommitStatus, ForgeKind, PostMerge, Preview, PullRequest,
+    RenderedFinding, Roll, Verdict,
 };
 use crate::report::commands::CommandDiff;
 use crate::report::conflict::ConflictDiff;
@@ -44,8 +44,8 @@ fn haproxy(name: &str, cfg: &str) -> Release {
     )
 }
 
-fn request() -> Request {
-    Request {
+fn pull_request() -> PullRequest {
+    PullRequest {
         number: 12,
         head: "fedcba9876543210fedcba9876543210fedcba98".to_owned(),
         base: "0123456789abcdef0123456789abcdef01234567".to_owned(),
@@ -80,7 +80,7 @@ fn changing(old: &str, new: &str) -> (Preview, Plan) {
     let (base, target) = (inventory(&["a", "b"]), inventory(&["b", "c"]));
     let mut preview = Preview::new(
         cluster(),
-        request(),
+        pull_request(),
         Verdict::WouldChange {
             nodes: 2,
             of: 3,
@@ -108,7 +108,7 @@ fn refused() -> Preview {
             .at(Location::new("components/haproxy/haproxy.cfg.tera", 4, 0))
             .quoting(CFG, 53, "    bogus 3"),
     ]);
-    let mut preview = Preview::new(cluster(), request(), Verdict::Refused);
+    let mut preview = Preview::new(cluster(), pull_request(), Verdict::Refused);
     preview.findings = RenderedFinding::all(&findings, &snapshot);
     preview
 }

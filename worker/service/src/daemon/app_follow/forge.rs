@@ -138,5 +138,5 @@ impl ApplicationForge {
 
 /// A public proxy passes only webhooks and previews, unless it authenticates its visitors.
 fn reaches_web_ui(context: &FollowContext, url: &str) -> bool {
-    context.config.page.is_some() || url.split('/').nth(2).is_some_and(is_near)
+    context.config.web_ui.is_some() || url.split('/').nth(2).is_some_and(is_near)
 }

@@ -1,8 +1,8 @@
 //! Each command gets one reply, however many workers receive it, and wherever one of them dies.
 
-use windlass_adapters::ports::forge::{ForgeRequest, RequestState};
+use windlass_adapters::ports::forge::{ForgePullRequest, PullRequestState};
 use windlass_adapters::queue::EventKind;
-use windlass_adapters::store::requests::PullRequestRecord;
+use windlass_adapters::store::pull_requests::PullRequestRecord;
 use windlass_engine::outcome::Outcome;
 use windlass_model::codes::plan::{DIVERGED, HELD};
 use windlass_model::finding::Finding;
@@ -11,21 +11,21 @@ use windlass_report::preview::{noticed, reply};
 
 use super::fake_forge::account;
 use super::fake_queue::Dies;
-use super::requests::{REQUEST, RequestFixture, back, refused};
+use super::pull_requests::{PullRequestFixture, REQUEST, back, refused};
 use crate::pipeline::error::EventError;
 
 const EXPLAIN: &str = "windlass explain WL601";
 
-impl RequestFixture {
-    /// Continues with a worker that has no record of the request: the one before died, or its rows
-    /// are not replicated yet.
+impl PullRequestFixture {
+    /// Continues with a worker that has no record of the pull request: the one before died, or its
+    /// rows are not replicated yet.
     pub(super) fn elsewhere(&mut self, name: &str) {
         self.requests.store = self.world.another(name).store;
     }
 
     async fn known(&self) -> Option<PullRequestRecord> {
         let (store, cluster) = (&self.requests.store, &self.requests.cluster);
-        store.request(cluster, REQUEST).await.unwrap()
+        store.pull_request(cluster, REQUEST).await.unwrap()
     }
 
     async fn has_written_down(&self, comment: u64) -> bool {
@@ -68,8 +68,8 @@ async fn a_worker_that_was_told_nothing_does_not_answer_again() {
         ("mallory", "windlass retry"),
     ];
     for (login, words) in commands {
-        let mut place = RequestFixture::new().await;
-        let request = |it: &mut ForgeRequest| it.author = account("mallory");
+        let mut place = PullRequestFixture::new().await;
+        let request = |it: &mut ForgePullRequest| it.author = account("mallory");
         place
             .paper
             .sheet()
@@ -94,7 +94,7 @@ async fn a_worker_that_was_told_nothing_does_not_answer_again() {
 
 #[tokio::test]
 async fn who_may_not_merge_is_told_so_once_by_all_workers_together() {
-    let mut place = RequestFixture::new().await;
+    let mut place = PullRequestFixture::new().await;
     for worker in ["a", "b"] {
         place.elsewhere(worker);
         place.types("mallory", "windlass retry").await;
@@ -106,7 +106,7 @@ async fn who_may_not_merge_is_told_so_once_by_all_workers_together() {
 
 #[tokio::test]
 async fn two_that_answer_at_once_end_with_one_answer() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let comment = place.paper.says(REQUEST, "alice", EXPLAIN);
     let theirs = reply(
         &place.requests.cluster,
@@ -120,12 +120,12 @@ async fn two_that_answer_at_once_end_with_one_answer() {
 
 #[tokio::test]
 async fn nobody_else_can_have_a_command_stay_unanswered() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let cluster = &place.requests.cluster;
     let comment = place.paper.says(REQUEST, "alice", EXPLAIN);
     let forged = reply(cluster, comment, "Done.");
     place.paper.says(REQUEST, "mallory", &forged);
-    // Our comment shows differences, and so may contain text from a request.
+    // Our comment shows differences, and so may contain text from a pull request.
     let shown = format!("**A preview**\n```diff\n{forged}```\n");
     place.paper.says(REQUEST, "windlass-bot", &shown);
     // A reply for another cluster, and one to another comment.
@@ -144,7 +144,7 @@ async fn nobody_else_can_have_a_command_stay_unanswered() {
 #[tokio::test]
 async fn a_retry_is_asked_once_wherever_the_worker_dies() {
     for dies in [Dies::BeforeIt, Dies::AfterIt] {
-        let mut place = RequestFixture::new().await;
+        let mut place = PullRequestFixture::new().await;
         let comment = place.paper.says(REQUEST, "alice", "windlass retry");
         place.dies(dies, comment).await;
         // The event is redelivered, here and to a worker without a record of it.
@@ -166,7 +166,7 @@ async fn a_retry_is_asked_once_wherever_the_worker_dies() {
 #[tokio::test]
 async fn a_release_is_told_once_and_with_what_waited_wherever_the_worker_dies() {
     for dies in [Dies::BeforeIt, Dies::AfterIt] {
-        let place = RequestFixture::new().await;
+        let place = PullRequestFixture::new().await;
         let new = Digest::of(b"new");
         place.merged_and_waiting(new).await;
         let comment = place.paper.says(REQUEST, "alice", "windlass release");
@@ -185,7 +185,7 @@ async fn a_release_is_told_once_and_with_what_waited_wherever_the_worker_dies() 
 
 #[tokio::test]
 async fn a_release_that_is_heard_again_releases_nothing_that_was_shown_later() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place.merged_and_waiting(Digest::of(b"new")).await;
     let comment = place.paper.says(REQUEST, "alice", "windlass release");
     place.dies(Dies::AfterIt, comment).await;
@@ -199,7 +199,7 @@ async fn a_release_that_is_heard_again_releases_nothing_that_was_shown_later() {
 #[tokio::test]
 async fn a_hold_has_ended_before_anybody_is_told_to_look() {
     for dies in [Dies::BeforeIt, Dies::AfterIt] {
-        let place = RequestFixture::new().await;
+        let place = PullRequestFixture::new().await;
         place.types("alice", "windlass hold").await;
         place.paper.merged(REQUEST, Some("merge"));
         let finding = Finding::error(HELD, "request 12 is on hold by alice");
@@ -216,7 +216,7 @@ async fn a_hold_has_ended_before_anybody_is_told_to_look() {
 
 #[tokio::test]
 async fn who_does_not_know_what_waits_does_not_silence_who_does() {
-    let mut place = RequestFixture::new().await;
+    let mut place = PullRequestFixture::new().await;
     let new = Digest::of(b"new");
     place.merged_and_waiting(new).await;
     let comment = place.paper.says(REQUEST, "alice", "windlass release");
@@ -232,7 +232,7 @@ async fn who_does_not_know_what_waits_does_not_silence_who_does() {
 
 #[tokio::test]
 async fn who_has_a_merge_rolled_or_types_too_late_hears_of_it_at_once() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place.paper.merged(REQUEST, Some("merge"));
     place.ended(Digest::of(b"reviewed"), back()).await;
     place.wake(None).await;
@@ -254,14 +254,14 @@ async fn who_has_a_merge_rolled_or_types_too_late_hears_of_it_at_once() {
     let last = || place.paper.own(REQUEST).pop().unwrap();
     assert!(last().starts_with("It was rolled already"), "{}", last());
 
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place
         .paper
         .sheet()
         .requests
         .get_mut(&REQUEST)
         .unwrap()
-        .stage = RequestState::Closed;
+        .stage = PullRequestState::Closed;
     for (typed, answer) in [
         (
             "windlass preview",

@@ -1,4 +1,4 @@
-//! What the page's buttons ask of a worker: a rollback, and a hold.
+//! What the web UI's buttons ask of a worker: a rollback, and a hold.
 
 use std::collections::BTreeSet;
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use windlass_adapters::ports::forge::{
-    Account, Comment, ForgeError, ForgeReader, ForgeRequest, ForgeResult, ForgeWriter,
-    ListedRequest, MergeRight, RequestState, TokenScopes, Webhook,
+    Account, Comment, ForgeError, ForgePullRequest, ForgeReader, ForgeResult, ForgeWriter,
+    ListedPullRequest, MergeRight, PullRequestState, TokenScopes, Webhook,
 };
 use windlass_report::preview::CommitStatus;
 
@@ -17,7 +17,7 @@ pub(crate) struct Sheet {
     pub(crate) away: bool,
     /// The delay that it asks for before the next request.
     pub(crate) again: Option<Duration>,
-    pub(crate) requests: BTreeMap<u64, ForgeRequest>,
+    pub(crate) pull_requests: BTreeMap<u64, ForgePullRequest>,
     pub(crate) comments: Vec<(u64, Comment)>,
     /// A comment that another worker writes at the same moment as ours.
     pub(crate) rival: Option<String>,
@@ -52,22 +52,22 @@ impl Paper {
     }
 
     pub(crate) fn open(&self, number: u64, head: &str) {
-        let request = ForgeRequest {
+        let request = ForgePullRequest {
             number,
             head: head.to_owned(),
             branch: "main".to_owned(),
             reference: format!("refs/heads/request-{number}"),
             author: account("alice"),
             foreign: false,
-            stage: RequestState::Open,
+            stage: PullRequestState::Open,
         };
-        self.sheet().requests.insert(number, request);
+        self.sheet().pull_requests.insert(number, request);
     }
 
     pub(crate) fn merged(&self, number: u64, commit: Option<&str>) {
         let mut sheet = self.sheet();
-        let request = sheet.requests.get_mut(&number).unwrap();
-        request.stage = RequestState::Merged(commit.map(str::to_owned));
+        let request = sheet.pull_requests.get_mut(&number).unwrap();
+        request.stage = PullRequestState::Merged(commit.map(str::to_owned));
     }
 
     /// Returns the comment's id.
@@ -95,7 +95,7 @@ impl Paper {
         found.edited = found.written.map(|written| written + AFTERWARDS);
     }
 
-    /// Our comments on a request.
+    /// Our comments on a pull request.
     pub(crate) fn own(&self, request: u64) -> Vec<String> {
         let sheet = self.sheet();
         let own = sheet
@@ -134,14 +134,14 @@ impl ForgeReader for Paper {
         Ok(account(&self.us()))
     }
 
-    async fn open_requests(&self, _: &str) -> Result<Vec<ListedRequest>, ForgeError> {
+    async fn open_pull_requests(&self, _: &str) -> Result<Vec<ListedPullRequest>, ForgeError> {
         let sheet = self.ask()?;
         let open = sheet
-            .requests
+            .pull_requests
             .values()
-            .filter(|it| it.stage == RequestState::Open);
+            .filter(|it| it.stage == PullRequestState::Open);
         Ok(open
-            .map(|request| ListedRequest {
+            .map(|request| ListedPullRequest {
                 number: request.number,
                 head: request.head.clone(),
                 updated: None,
@@ -149,15 +149,15 @@ impl ForgeReader for Paper {
             .collect())
     }
 
-    async fn merged_requests(&self, _: &str) -> Result<Vec<ForgeRequest>, ForgeError> {
+    async fn merged_pull_requests(&self, _: &str) -> Result<Vec<ForgePullRequest>, ForgeError> {
         let sheet = self.ask()?;
-        let all = sheet.requests.values();
-        let merged = all.filter(|it| matches!(it.stage, RequestState::Merged(_)));
+        let all = sheet.pull_requests.values();
+        let merged = all.filter(|it| matches!(it.stage, PullRequestState::Merged(_)));
         Ok(merged.cloned().collect())
     }
 
-    async fn request(&self, number: u64) -> ForgeResult<ForgeRequest> {
-        Ok(self.ask()?.requests.get(&number).cloned())
+    async fn pull_request(&self, number: u64) -> ForgeResult<ForgePullRequest> {
+        Ok(self.ask()?.pull_requests.get(&number).cloned())
     }
 
     async fn may_merge(&self, account: &Account, _: &str) -> Result<MergeRight, ForgeError> {

@@ -1,9 +1,9 @@
-//! Requests while something changes: the nodes, the branch, the account that comments, or their own
-//! head.
+//! Pull requests while something changes: the nodes, the branch, the account that comments, or
+//! their own head.
 
-use windlass_adapters::ports::forge::{ForgeError, RequestState};
+use windlass_adapters::ports::forge::{ForgeError, PullRequestState};
 use windlass_adapters::queue::EventKind;
-use windlass_adapters::store::requests as store;
+use windlass_adapters::store::pull_requests as store;
 use windlass_engine::outcome::{Cause, Outcome};
 use windlass_engine::plan::ChangeKind;
 use windlass_model::codes::plan::{LOCKED, UNFINISHED};
@@ -12,7 +12,7 @@ use windlass_model::ids::Digest;
 use windlass_report::report::diff::{FileDiff, SharedDiff};
 
 use super::fake_forge::account;
-use super::requests::{REQUEST, RequestFixture, back, refused};
+use super::pull_requests::{PullRequestFixture, REQUEST, back, refused};
 use crate::pipeline::error::EventError;
 
 fn rolled() -> Outcome {
@@ -23,22 +23,22 @@ fn rolled() -> Outcome {
     }
 }
 
-impl RequestFixture {
+impl PullRequestFixture {
     fn pushed(&self, head: &str) {
         let mut sheet = self.paper.sheet();
-        head.clone_into(&mut sheet.requests.get_mut(&REQUEST).unwrap().head);
+        head.clone_into(&mut sheet.pull_requests.get_mut(&REQUEST).unwrap().head);
     }
 
-    async fn stage(&self) -> store::RequestPhase {
+    async fn stage(&self) -> store::PullRequestPhase {
         let (store, cluster) = (&self.requests.store, &self.requests.cluster);
-        let known = store.request(cluster, REQUEST).await.unwrap();
+        let known = store.pull_request(cluster, REQUEST).await.unwrap();
         known.unwrap().stage
     }
 }
 
 #[tokio::test]
 async fn what_a_roll_left_on_the_nodes_is_looked_at_again_once() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let reviewed = Digest::of(b"reviewed");
     place.wake(None).await;
     assert_eq!(place.looks(), 1);
@@ -57,24 +57,24 @@ async fn what_a_roll_left_on_the_nodes_is_looked_at_again_once() {
 
 #[tokio::test]
 async fn what_is_closed_or_against_another_branch_says_so_and_comes_back() {
-    let place = RequestFixture::new().await;
-    let change = |stage: RequestState, branch: &str| {
+    let place = PullRequestFixture::new().await;
+    let change = |stage: PullRequestState, branch: &str| {
         let mut sheet = place.paper.sheet();
-        let request = sheet.requests.get_mut(&REQUEST).unwrap();
+        let request = sheet.pull_requests.get_mut(&REQUEST).unwrap();
         (request.stage, request.branch) = (stage, branch.to_owned());
     };
     let (first, status) = (place.comment(), place.paper.status());
     for (stage, branch, words) in [
-        (RequestState::Closed, "main", "without being merged"),
-        (RequestState::Open, "main", first.as_str()),
-        (RequestState::Open, "dev", "another branch"),
-        (RequestState::Open, "main", first.as_str()),
+        (PullRequestState::Closed, "main", "without being merged"),
+        (PullRequestState::Open, "main", first.as_str()),
+        (PullRequestState::Open, "dev", "another branch"),
+        (PullRequestState::Open, "main", first.as_str()),
     ] {
         change(stage, branch);
         place.wake(None).await;
         assert!(place.comment().contains(words), "{}", place.comment());
         assert_eq!(place.shown().is_some(), words == first);
-        // The commit may be in another request, so its status stays valid.
+        // The commit may be in another pull request, so its status stays valid.
         assert_eq!(place.paper.status(), status);
         assert_eq!(place.paper.own(REQUEST).len(), 1);
     }
@@ -83,7 +83,7 @@ async fn what_is_closed_or_against_another_branch_says_so_and_comes_back() {
 
 #[tokio::test]
 async fn the_successor_of_our_account_writes_a_comment_of_its_own() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place.paper.sheet().successor = Some("windlass-bot-2");
     for head in ["second", "third"] {
         place.pushed(head);
@@ -95,7 +95,7 @@ async fn the_successor_of_our_account_writes_a_comment_of_its_own() {
 
 #[tokio::test]
 async fn a_word_is_for_the_head_that_was_shown_when_it_was_typed() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let stranger = account("mallory");
     place
         .paper
@@ -138,7 +138,7 @@ async fn a_word_is_for_the_head_that_was_shown_when_it_was_typed() {
 
 #[tokio::test]
 async fn a_long_preview_is_told_again_with_its_differences() {
-    let mut place = RequestFixture::new().await;
+    let mut place = PullRequestFixture::new().await;
     let file = |number: usize| SharedDiff {
         nodes: vec!["one".parse().unwrap()],
         file: FileDiff {
@@ -173,7 +173,7 @@ async fn a_long_preview_is_told_again_with_its_differences() {
 
 #[tokio::test]
 async fn a_merge_keeps_its_own_outcome_until_a_later_commit_is_rolled_out() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let reviewed = Digest::of(b"reviewed");
     let merge = place.world.commit("Merge");
     let later = place.world.commit("Later");
@@ -191,11 +191,11 @@ async fn a_merge_keeps_its_own_outcome_until_a_later_commit_is_rolled_out() {
     assert_eq!(place.paper.status(), published);
     assert_eq!(
         place.stage().await,
-        store::RequestPhase::Merged,
+        store::PullRequestPhase::Merged,
         "it may be tried again"
     );
-    // A commit that contains the merge was rolled out: the request is over, and its comments are
-    // not read again.
+    // A commit that contains the merge was rolled out: the pull request is over, and its comments
+    // are not read again.
     place.reported(&later, reviewed, rolled()).await;
     place.wake(None).await;
     assert!(
@@ -204,10 +204,10 @@ async fn a_merge_keeps_its_own_outcome_until_a_later_commit_is_rolled_out() {
             .status()
             .starts_with("Success: rolled out later")
     );
-    assert_eq!(place.stage().await, store::RequestPhase::Over);
+    assert_eq!(place.stage().await, store::PullRequestPhase::Over);
 }
 
-impl RequestFixture {
+impl PullRequestFixture {
     /// Commits a file, and reports this outcome of its roll.
     async fn rolls(&self, (path, text): (&str, &str), outcome: Outcome) -> String {
         self.world.write(path, text);
@@ -234,7 +234,7 @@ async fn a_failed_merge_says_what_the_next_rollout_made_of_it() {
         ("a: 3", "Success: superseded"),
         ("a: 1\nb: 1", "Failure: reverted"),
     ] {
-        let place = RequestFixture::new().await;
+        let place = PullRequestFixture::new().await;
         place.rolls((SITE, "a: 1"), rolled()).await;
         let merge = place.rolls((SITE, "a: 2"), back()).await;
         place.paper.merged(REQUEST, Some(&merge));
@@ -255,7 +255,7 @@ async fn a_merge_is_blamed_only_for_a_failure_that_it_may_have_caused() {
         ("a: 2\nb: 1", other, true),
         ("a: 3", back(), true),
     ] {
-        let place = RequestFixture::new().await;
+        let place = PullRequestFixture::new().await;
         place.rolls((SITE, "a: 1"), rolled()).await;
         let culprit = place.rolls((SITE, "a: 2"), back()).await;
         let merge = place.rolls((SITE, text), outcome).await;
@@ -270,7 +270,7 @@ async fn a_merge_is_blamed_only_for_a_failure_that_it_may_have_caused() {
 #[tokio::test]
 async fn of_changes_that_are_rolled_together_the_likely_cause_is_blamed() {
     for (file, is_own) in [(SITE, true), ("sites/b.yaml", false)] {
-        let place = RequestFixture::new().await;
+        let place = PullRequestFixture::new().await;
         place.rolls((SITE, "a: 1"), rolled()).await;
         place.world.write(SITE, "a: 2");
         place
@@ -299,7 +299,7 @@ async fn a_status_that_the_forge_does_not_take_stops_neither_preview_nor_comment
     let denied = || ForgeError::Denied("404 References for commit Not Found".to_owned());
     let refused = || ForgeError::Refused("422 No commit found".to_owned());
     for error in [denied(), refused()] {
-        let place = RequestFixture::new().await;
+        let place = PullRequestFixture::new().await;
         let refuses = |commit: &str, error| {
             let mut sheet = place.paper.sheet();
             sheet.refuses.insert(commit.to_owned(), error);
@@ -310,21 +310,22 @@ async fn a_status_that_the_forge_does_not_take_stops_neither_preview_nor_comment
         place.wake(None).await;
         assert!(place.comment().contains("`second`"), "{error}");
 
-        // And with the commits of a protected branch: the request still ends, and is logged once.
+        // And with the commits of a protected branch: the pull request still ends, and is logged
+        // once.
         refuses("merge", error);
         place.pushed("third");
         place.wake(None).await;
         place.paper.merged(REQUEST, Some("merge"));
         place.ended(Digest::of(b"reviewed"), rolled()).await;
         place.wake(None).await;
-        assert_eq!(place.stage().await, store::RequestPhase::Over);
+        assert_eq!(place.stage().await, store::PullRequestPhase::Over);
         assert!(place.paper.status().starts_with("Success: rolled out"));
     }
 }
 
 #[tokio::test]
-async fn while_a_roll_is_under_way_requests_wait_and_are_not_looked_at() {
-    let place = RequestFixture::new().await;
+async fn while_a_roll_is_under_way_pull_requests_wait_and_are_not_looked_at() {
+    let place = PullRequestFixture::new().await;
     let waits = |status: &str| status.starts_with("Pending: ") && status.contains("roll");
     place.world.app("second", "slow", "1m");
     place.world.commit("Needs a few seconds");
@@ -355,7 +356,7 @@ async fn while_a_roll_is_under_way_requests_wait_and_are_not_looked_at() {
 
     // Another worker's roll, or an operator's, shows only at the nodes.
     let finding = Finding::error(UNFINISHED, "one is in the middle of a roll");
-    let mut place = RequestFixture::new().await;
+    let mut place = PullRequestFixture::new().await;
     place.requests.previews.finding = Some(finding);
     place.pushed("third");
     let trouble = place.run(None).await.unwrap_err();
@@ -365,8 +366,8 @@ async fn while_a_roll_is_under_way_requests_wait_and_are_not_looked_at() {
 }
 
 #[tokio::test]
-async fn a_commit_that_no_request_brought_says_how_it_was_rolled() {
-    let place = RequestFixture::new().await;
+async fn a_commit_that_no_pull_request_brought_says_how_it_was_rolled() {
+    let place = PullRequestFixture::new().await;
     let commit = place.world.git(&["rev-parse", "main"]);
     place.reported(&commit, Digest::of(b"pushed"), back()).await;
     let (store, cluster) = (&place.requests.store, &place.requests.cluster);
@@ -382,7 +383,7 @@ async fn a_commit_that_no_request_brought_says_how_it_was_rolled() {
 
 #[tokio::test]
 async fn a_merge_is_deploying_until_everything_serves() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let (surveys, cluster) = (place.requests.live.surveys(), &place.requests.cluster);
     surveys.change_progress(cluster, |progress| {
         progress.began = Some(jiff::Timestamp::MIN)

@@ -17,7 +17,7 @@ mod formats;
 mod noticing;
 mod overtaken;
 mod pair;
-mod requests;
+mod pull_requests;
 mod restore_certificates;
 mod reviewing;
 mod shared;

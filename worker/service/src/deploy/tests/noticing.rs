@@ -8,7 +8,7 @@ use windlass_model::finding::Finding;
 use windlass_model::ids::Digest;
 use windlass_report::preview::noticed;
 
-use super::requests::{REQUEST, RequestFixture, back, refused};
+use super::pull_requests::{PullRequestFixture, REQUEST, back, refused};
 
 fn rolled() -> Outcome {
     Outcome::RolledOut {
@@ -22,7 +22,7 @@ fn rejected() -> Outcome {
     refused(Finding::error(CHECK_REFUSED, "unknown keyword"))
 }
 
-impl RequestFixture {
+impl PullRequestFixture {
     async fn merged() -> Self {
         let place = Self::new().await;
         place.paper.merged(REQUEST, Some("merge"));
@@ -53,7 +53,7 @@ impl RequestFixture {
 
 #[tokio::test]
 async fn each_roll_that_goes_back_is_told_once_by_all_workers_together() {
-    let mut place = RequestFixture::merged().await;
+    let mut place = PullRequestFixture::merged().await;
     for worker in ["a", "b", "c"] {
         place.ends("first", EventKind::Moved, back()).await;
         assert_eq!(place.notices(), ["first"], "before {worker}");
@@ -70,7 +70,7 @@ async fn each_roll_that_goes_back_is_told_once_by_all_workers_together() {
 
 #[tokio::test]
 async fn a_notice_whose_answer_was_lost_is_not_written_again() {
-    let place = RequestFixture::merged().await;
+    let place = PullRequestFixture::merged().await;
     let report = place.report("merge", Digest::of(b"reviewed"), back());
     place.requests.store.add_report(report).await.unwrap();
     place.paper.sheet().breaks_off = true;
@@ -82,10 +82,10 @@ async fn a_notice_whose_answer_was_lost_is_not_written_again() {
 
 #[tokio::test]
 async fn of_two_notices_at_once_the_older_stays_and_a_strangers_counts_for_nothing() {
-    let place = RequestFixture::merged().await;
+    let place = PullRequestFixture::merged().await;
     place.ends("roll", EventKind::Moved, back()).await;
     let notice = place.paper.own(REQUEST).remove(1);
-    let place = RequestFixture::merged().await;
+    let place = PullRequestFixture::merged().await;
     place.paper.says(REQUEST, "mallory", &notice);
     let theirs = format!("The other worker's.\n\n{notice}");
     place.paper.sheet().rival = Some(theirs.clone());
@@ -95,7 +95,7 @@ async fn of_two_notices_at_once_the_older_stays_and_a_strangers_counts_for_nothi
 
 #[tokio::test]
 async fn a_notice_is_neither_the_comment_nor_a_command() {
-    let mut place = RequestFixture::merged().await;
+    let mut place = PullRequestFixture::merged().await;
     place.ends("first", EventKind::Moved, back()).await;
     let (comment, notice) = {
         let sheet = place.paper.sheet();
@@ -119,14 +119,14 @@ async fn a_notice_is_neither_the_comment_nor_a_command() {
 
 #[tokio::test]
 async fn a_comment_that_begins_with_the_outcome_is_the_notice_of_every_worker() {
-    let place = RequestFixture::merged().await;
+    let place = PullRequestFixture::merged().await;
     place.paper.sheet().comments.clear();
     place.ends("first", EventKind::Moved, back()).await;
     // Another worker has not heard yet that it was told, or this one died before it wrote that down.
     let (store, cluster) = (&place.requests.store, &place.requests.cluster);
-    let mut known = store.request(cluster, REQUEST).await.unwrap().unwrap();
+    let mut known = store.pull_request(cluster, REQUEST).await.unwrap().unwrap();
     known.told = None;
-    store.remember_request(cluster, &known).await.unwrap();
+    store.remember_pull_request(cluster, &known).await.unwrap();
     assert_eq!(place.wake(None).await, None);
     assert_eq!(place.paper.own(REQUEST).len(), 1);
 
@@ -136,7 +136,7 @@ async fn a_comment_that_begins_with_the_outcome_is_the_notice_of_every_worker() 
 
 #[tokio::test]
 async fn who_lacks_the_report_does_not_take_the_outcome_back() {
-    let mut place = RequestFixture::merged().await;
+    let mut place = PullRequestFixture::merged().await;
     place.wake(None).await;
     let waiting = place.comment();
     assert!(waiting.contains("about to be rolled out"), "{waiting}");
@@ -149,7 +149,7 @@ async fn who_lacks_the_report_does_not_take_the_outcome_back() {
 
 #[tokio::test]
 async fn a_refusal_that_is_found_again_is_told_again_only_to_who_asked() {
-    let place = RequestFixture::merged().await;
+    let place = PullRequestFixture::merged().await;
     for (roll, kind, notices) in [
         ("1", EventKind::Moved, 1),
         ("2", EventKind::Sweep, 1),
@@ -164,7 +164,7 @@ async fn a_refusal_that_is_found_again_is_told_again_only_to_who_asked() {
 
 #[tokio::test]
 async fn what_a_later_commit_has_rolled_out_needs_nobody() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let (merge, later) = (place.world.commit("Merge"), place.world.commit("Later"));
     place.requests.source.fetch().await.unwrap();
     place.paper.merged(REQUEST, Some(&merge));

@@ -11,18 +11,18 @@ use windlass_adapters::git::source::GitSource;
 use windlass_adapters::queue::EventKind::{Moved, Sweep};
 use windlass_adapters::secrets::Directories;
 use windlass_adapters::store::Store;
+use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 use windlass_adapters::store::reports::Report;
-use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
 use windlass_model::ids::Digest;
 use windlass_model::release::Reviewable;
-use windlass_report::preview::{CommentLimits, ForgeKind, Preview, Request, Verdict, comment};
+use windlass_report::preview::{CommentLimits, ForgeKind, Preview, PullRequest, Verdict, comment};
 
 use super::fake_forge::Paper;
 use super::fixture::{CLUSTER, DeployFixture};
 use crate::deploy::review_gate::ReviewGate;
 use crate::pipeline::error::EventError;
 use crate::pipeline::prepare::{self, PipelineCache};
-use crate::pull_request::merged_requests::ForgeMergedRequests;
+use crate::pull_request::merged_pull_requests::ForgeMergedPullRequests;
 
 const REQUEST: u64 = 12;
 
@@ -39,7 +39,7 @@ struct ReviewFixture {
 }
 
 impl ReviewFixture {
-    /// With a first commit rolled out, and a request that was previewed against it.
+    /// With a first commit rolled out, and a pull request that was previewed against it.
     async fn with(policy: &str) -> Self {
         let mut world = DeployFixture::new();
         let unreachable = "unreachable: skip";
@@ -61,11 +61,11 @@ impl ReviewFixture {
         place
     }
 
-    /// An open request whose preview was published.
+    /// An open pull request whose preview was published.
     async fn previewed(&self, number: u64, base: &str, head: &str) {
         self.paper.open(number, head);
         let mut known = PullRequestRecord::new(number);
-        let request = Request {
+        let request = PullRequest {
             number,
             head: head.to_owned(),
             base: base.to_owned(),
@@ -84,7 +84,7 @@ impl ReviewFixture {
         self.know(&known).await;
     }
 
-    /// Continues with a worker that has no record of the request, only its comment.
+    /// Continues with a worker that has no record of the pull request, only its comment.
     async fn by_another(&mut self, author: &str) {
         let preview = self.known().await.preview.unwrap();
         let text = comment(&preview, &CommentLimits::for_forge(ForgeKind::GitHub));
@@ -96,13 +96,16 @@ impl ReviewFixture {
 
     async fn know(&self, known: &PullRequestRecord) {
         let deploy = &self.world.deploy;
-        let remembered = deploy.store.remember_request(&deploy.cluster, known).await;
+        let remembered = deploy
+            .store
+            .remember_pull_request(&deploy.cluster, known)
+            .await;
         remembered.unwrap();
     }
 
     async fn known(&self) -> PullRequestRecord {
         let deploy = &self.world.deploy;
-        let known = deploy.store.request(&deploy.cluster, REQUEST).await;
+        let known = deploy.store.pull_request(&deploy.cluster, REQUEST).await;
         known.unwrap().unwrap()
     }
 
@@ -119,7 +122,7 @@ impl ReviewFixture {
         };
         let source = GitSource::new(Mirror::new(dir.join("look.git"), remote, String::new()));
         let reference = format!("refs/heads/request-{number}");
-        source.fetch_request(&reference).await.unwrap();
+        source.fetch_pull_request(&reference).await.unwrap();
         let Merged::Clean { snapshot, .. } = source.merge(base, head).await.unwrap() else {
             panic!("a conflict");
         };
@@ -148,7 +151,7 @@ impl ReviewFixture {
         self.paper.merged(REQUEST, Some(&commit));
     }
 
-    /// Pushes another component, which no review showed beside the request.
+    /// Pushes another component, which no review showed beside the pull request.
     fn move_on(&self) {
         let text = "name: other\ndescription: Another.\non: all\nfiles:\n  - { path: /etc/other.conf, content: \"other\\n\" }\n";
         self.world.write("components/other/component.yaml", text);
@@ -158,7 +161,7 @@ impl ReviewFixture {
 
 fn review(world: &DeployFixture, paper: &Paper, store: Store) -> ReviewGate {
     ReviewGate {
-        merged_requests: Arc::new(ForgeMergedRequests {
+        merged_pull_requests: Arc::new(ForgeMergedPullRequests {
             cluster: world.deploy.cluster.clone(),
             others: Vec::new(),
             branch: "main".to_owned(),
@@ -171,7 +174,7 @@ fn review(world: &DeployFixture, paper: &Paper, store: Store) -> ReviewGate {
 }
 
 #[tokio::test]
-async fn what_another_worker_told_on_the_request_counts_though_nothing_came_from_it() {
+async fn what_another_worker_told_on_the_pull_request_counts_though_nothing_came_from_it() {
     for how in [How::Merge, How::Squash, How::Rebase] {
         let mut place = ReviewFixture::with("on_divergence: wait").await;
         place.by_another("windlass-bot").await;
@@ -226,11 +229,11 @@ async fn a_marker_of_somebody_elses_is_not_what_was_reviewed() {
 }
 
 #[tokio::test]
-async fn every_way_of_merging_finds_its_request_and_rolls_what_was_reviewed() {
+async fn every_way_of_merging_finds_its_pull_request_and_rolls_what_was_reviewed() {
     for how in [How::Merge, How::Squash, How::Rebase] {
         let place = ReviewFixture::with("on_divergence: wait").await;
         // A commit that changes nothing on the nodes: squash and rebase make other commits than the
-        // request's.
+        // pull request's.
         place.world.write("README.md", "words\n");
         place.world.commit("Words");
         place.merge(how);
@@ -296,7 +299,7 @@ async fn what_is_not_as_reviewed_is_rolled_and_shown_where_the_policy_says_so() 
 }
 
 #[tokio::test]
-async fn what_is_pushed_past_requests_is_rolled() {
+async fn what_is_pushed_past_pull_requests_is_rolled() {
     let place = ReviewFixture::with("on_divergence: wait").await;
     place.move_on();
     assert_eq!(place.roll().await.outcome.word(), "rolled out");
@@ -357,10 +360,10 @@ async fn with_the_forge_away_only_a_cluster_that_insists_on_reviews_waits_and_ho
 }
 
 #[tokio::test]
-async fn a_request_that_was_closed_and_is_merged_all_the_same_is_asked_about() {
+async fn a_pull_request_that_was_closed_and_is_merged_all_the_same_is_asked_about() {
     let place = ReviewFixture::with("on_divergence: wait").await;
     let mut known = place.known().await;
-    known.stage = RequestPhase::Over;
+    known.stage = PullRequestPhase::Over;
     place.know(&known).await;
     place.paper.says(REQUEST, "alice", "windlass hold");
     place.merge(How::Merge);
@@ -369,7 +372,7 @@ async fn a_request_that_was_closed_and_is_merged_all_the_same_is_asked_about() {
         ["WL419"].into()
     );
     // Its comment says that it was closed, so it is previewed again.
-    assert_eq!(place.known().await.stage, RequestPhase::Open);
+    assert_eq!(place.known().await.stage, PullRequestPhase::Open);
     place.paper.says(REQUEST, "alice", "windlass release");
     assert_eq!(place.roll().await.outcome.word(), "rolled out");
 

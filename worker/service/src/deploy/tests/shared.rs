@@ -1,16 +1,16 @@
-//! Two workers with a database each preview the same request before anything was replicated between
-//! them.
+//! Two workers with a database each preview the same pull request before anything was replicated
+//! between them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
-use windlass_adapters::ports::forge::ForgeRequest;
+use windlass_adapters::ports::forge::ForgePullRequest;
 use windlass_adapters::queue::embedded::EmbeddedQueue;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_model::ids::Digest;
 use windlass_report::preview::{
-    CommentLimits, CommentMetadata, ForgeKind, Preview, Request, Verdict,
+    CommentLimits, CommentMetadata, ForgeKind, Preview, PullRequest, Verdict,
 };
 
 use super::fake_forge::Paper;
@@ -22,7 +22,7 @@ const REQUEST: u64 = 12;
 const HEAD: &str = "1111111111111111111111111111111111111111";
 const PUSHED: &str = "2222222222222222222222222222222222222222";
 
-/// Previews a request, and runs something at the forge meanwhile.
+/// Previews a pull request, and runs something at the forge meanwhile.
 struct Looks {
     base: String,
     meanwhile: Box<dyn Fn() + Send + Sync>,
@@ -31,12 +31,12 @@ struct Looks {
 impl Previewer for Looks {
     async fn preview(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         _: bool,
         _: &CancellationToken,
     ) -> Option<Preview> {
         (self.meanwhile)();
-        let request = Request {
+        let request = PullRequest {
             number: REQUEST,
             head: request.head.clone(),
             base: self.base.clone(),
@@ -84,7 +84,7 @@ fn worker(
 }
 
 async fn wake(requests: &PullRequestHandler<Paper, Looks>) {
-    let event = Event::new(EventKind::Request, "/test", &requests.cluster, "id");
+    let event = Event::new(EventKind::PullRequest, "/test", &requests.cluster, "id");
     let event = event.with(serde_json::json!({ "request": REQUEST }));
     requests.run(&event).await.unwrap();
 }
@@ -111,7 +111,12 @@ async fn two_that_begin_a_comment_at_once_end_with_one() {
     wake(&b).await;
     assert_eq!(mark(&paper).head, HEAD);
     let id = paper.sheet().comments[0].1.id;
-    let known = b.store.request(&b.cluster, REQUEST).await.unwrap().unwrap();
+    let known = b
+        .store
+        .pull_request(&b.cluster, REQUEST)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(known.comment, Some(id), "the older one");
 
     // A second comment, left by a worker that died, is found when comments are read.
@@ -159,7 +164,12 @@ async fn what_another_worker_wrote_is_recalled_from_the_comment() {
     paper.merged(REQUEST, None);
     let b = worker(&world, "b", &paper, (&base, || {}));
     wake(&b).await;
-    let known = b.store.request(&b.cluster, REQUEST).await.unwrap().unwrap();
+    let known = b
+        .store
+        .pull_request(&b.cluster, REQUEST)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(
         (known.held.as_deref(), known.ruled),
         (Some("alice"), Some(hold))

@@ -1,4 +1,4 @@
-//! The state of each cluster and its nodes, from `overview`, so that alerts and the page agree.
+//! The state of each cluster and its nodes, from `overview`, so that alerts and the web UI agree.
 
 use windlass_model::ids::ClusterName;
 use windlass_report::report::alert::{AlertKind, Alerts};

@@ -18,7 +18,7 @@ use windlass_adapters::store::Store;
 use windlass_report::preview::Preview;
 use windlass_report::report::public::Public as _;
 
-use super::page::layout::{Frame, STYLE, Template, document};
+use super::ui::layout::{Frame, STYLE, Template, document};
 use view::PreviewPage;
 
 static VIEW: Template = Template::new(include_str!("preview.html"));

@@ -7,9 +7,7 @@ use windlass_model::codes::checks::CHECK_REFUSED;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::release::Part;
 use windlass_model::snapshot::Snapshot;
-use windlass_report::preview::{
-    Radius, RenderedFinding, Request as Asked, Roll, TurnWords, Verdict,
-};
+use windlass_report::preview::{PullRequest, Radius, RenderedFinding, Roll, TurnWords, Verdict};
 use windlass_report::report::commands::CommandDiff;
 use windlass_report::report::diff::{FileDiff, SharedDiff};
 
@@ -50,9 +48,9 @@ fn site(text: &str) -> PublicChange {
     }
 }
 
-/// Everything that a page can show, with this text wherever a request's can stand.
+/// Everything that a page can show, with this text wherever a pull request's can stand.
 fn preview(text: &str) -> Preview {
-    let asked = Asked {
+    let asked = PullRequest {
         number: 12,
         head: "fedcba98".to_owned(),
         base: "01234567".to_owned(),
@@ -211,12 +209,12 @@ fn of_a_thousand_gates_most_are_only_counted() {
 }
 
 #[test]
-fn a_request_without_a_plan_says_what_to_do() {
+fn a_pull_request_without_a_plan_says_what_to_do() {
     let files = vec!["sites/blog.yaml".to_owned()];
     let full = preview("main");
     let page = html(&Preview::new(
         full.cluster,
-        full.request,
+        full.pull_request,
         Verdict::Conflicted { files },
     ));
     let page = page.unwrap();
@@ -232,7 +230,7 @@ fn a_request_without_a_plan_says_what_to_do() {
 }
 
 #[tokio::test]
-async fn nothing_of_a_request_becomes_a_tag() {
+async fn nothing_of_a_pull_request_becomes_a_tag() {
     let plain = {
         let (_dir, store, path) = stored(preview("plain")).await;
         get(&store, &path).await.2
@@ -267,10 +265,10 @@ async fn only_so_many_are_kept_and_each_only_so_long() {
     assert!(kept.left_out > 0 && kept.diffs.len() > 1000);
     for number in 0..501 {
         let mut next = preview("x");
-        next.request.number = number;
+        next.pull_request.number = number;
         store.add_preview(next, None).await.unwrap();
     }
     assert_eq!(store.preview(id).await.unwrap(), None);
     let latest = store.latest_preview(&long.cluster, 500).await.unwrap();
-    assert_eq!(latest.unwrap().request.number, 500);
+    assert_eq!(latest.unwrap().pull_request.number, 500);
 }

@@ -9,8 +9,8 @@ use windlass_report::report::diff::SharedDiff;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Text;
 
-use crate::web::page::diff::extent;
-use crate::web::page::html::sentence;
+use crate::web::ui::diff::extent;
+use crate::web::ui::html::sentence;
 
 /// Of a node's gates and reasons. A thousand sites have as many gates on every node.
 const MOST_LISTED: usize = 100;

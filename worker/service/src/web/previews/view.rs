@@ -1,5 +1,5 @@
-//! A preview as the page shows it. The template escapes every value but those that are HTML, which
-//! `page::html` and `page::diff` have escaped.
+//! A preview as its page shows it. The template escapes every value but those that are HTML, which
+//! `ui::html` and `ui::diff` have escaped.
 
 use serde::Serialize;
 use windlass_model::finding::Severity;
@@ -12,8 +12,8 @@ use windlass_report::report::escape::{clean, clean_lines};
 use windlass_report::report::message::{Level, Step, Text};
 
 use super::turns::{TurnView, waves};
-use crate::web::page::diff::{DiffBlock, folded, named};
-use crate::web::page::html::sentence;
+use crate::web::ui::diff::{DiffBlock, folded, named};
+use crate::web::ui::html::sentence;
 
 #[derive(Debug, Serialize)]
 pub(super) struct PreviewPage {
@@ -59,7 +59,7 @@ struct RollView {
 
 impl PreviewPage {
     pub(super) fn from_preview(preview: &Preview) -> Self {
-        let request = &preview.request;
+        let pull_request = &preview.pull_request;
         // A command that names its cluster is right in every project.
         let limits = CommentLimits {
             named: true,
@@ -69,20 +69,20 @@ impl PreviewPage {
         let effects = effects::lines(&preview.effects, usize::MAX);
         let commit = |id: &str| [Text::commit(id, "").plain(), clean(id)];
         Self {
-            title: format!("#{}: {}", request.number, message.headline.plain()),
+            title: format!("#{}: {}", pull_request.number, message.headline.plain()),
             state: match (message.level, &preview.verdict) {
                 (Level::Fine, Verdict::Checking) => "busy",
                 (Level::Fine, _) => "ok",
-                // A request that is not merged has broken nothing.
+                // A pull request that is not merged has broken nothing.
                 (Level::Attention | Level::Trouble, _) => "warn",
             },
             headline: sentence(&message.headline),
             about: message.about.iter().map(sentence).collect(),
             steps: message.steps.iter().map(step).collect(),
-            number: request.number,
-            head: commit(&request.head),
-            base: commit(&request.base),
-            branch: clean(&request.branch),
+            number: pull_request.number,
+            head: commit(&pull_request.head),
+            base: commit(&pull_request.base),
+            branch: clean(&pull_request.branch),
             bundle: preview.bundle.map(|bundle| bundle.to_string()),
             effects: effects.into_iter().map(effect).collect(),
             findings: preview.findings.iter().map(finding).collect(),

@@ -2,7 +2,7 @@
 //! forge.
 
 use windlass_adapters::ports::forge::{
-    Account, Comment, ForgeError, ForgeReader, ForgeRequest, ForgeResult, ListedRequest,
+    Account, Comment, ForgeError, ForgePullRequest, ForgeReader, ForgeResult, ListedPullRequest,
     MergeRight, TokenScopes, Webhook,
 };
 use windlass_engine::outcome::Outcome;
@@ -12,7 +12,7 @@ use super::*;
 const SECOND: u64 = 13;
 
 impl ReviewFixture {
-    /// Opens another request on top of the branch, previewed there.
+    /// Opens another pull request on top of the branch, previewed there.
     async fn another(&self, number: u64, edit: impl Fn(&DeployFixture)) {
         let (world, branch) = (&self.world, format!("request-{number}"));
         let base = world.git(&["rev-parse", "main"]);
@@ -23,7 +23,7 @@ impl ReviewFixture {
         self.previewed(number, &base, &head).await;
     }
 
-    /// Pushes to a request after its preview, which stays the only one.
+    /// Pushes to a pull request after its preview, which stays the only one.
     fn push(&self, number: u64, edit: impl Fn(&DeployFixture)) {
         let world = &self.world;
         world.git(&["switch", "--quiet", &format!("request-{number}")]);
@@ -31,7 +31,7 @@ impl ReviewFixture {
         let head = world.commit("Unseen");
         world.git(&["switch", "--quiet", "main"]);
         let mut sheet = self.paper.sheet();
-        sheet.requests.get_mut(&number).unwrap().head = head;
+        sheet.pull_requests.get_mut(&number).unwrap().head = head;
     }
 
     fn merged(&self, number: u64) {
@@ -103,7 +103,7 @@ async fn merges_that_were_reviewed_one_on_top_of_the_other_are_rolled_together()
     place.merged(REQUEST);
     place.another(SECOND, component("other")).await;
     place.merged(SECOND);
-    // Pushed to the branch without a request.
+    // Pushed to the branch without a pull request.
     component("third")(&place.world);
     place.world.commit("Third");
     assert_eq!(place.roll().await.outcome.word(), "rolled out");
@@ -206,13 +206,13 @@ impl ForgeReader for Nonsense {
     async fn whoami(&self) -> Result<Account, ForgeError> {
         nonsense()
     }
-    async fn open_requests(&self, _: &str) -> Result<Vec<ListedRequest>, ForgeError> {
+    async fn open_pull_requests(&self, _: &str) -> Result<Vec<ListedPullRequest>, ForgeError> {
         nonsense()
     }
-    async fn merged_requests(&self, _: &str) -> Result<Vec<ForgeRequest>, ForgeError> {
+    async fn merged_pull_requests(&self, _: &str) -> Result<Vec<ForgePullRequest>, ForgeError> {
         nonsense()
     }
-    async fn request(&self, _: u64) -> ForgeResult<ForgeRequest> {
+    async fn pull_request(&self, _: u64) -> ForgeResult<ForgePullRequest> {
         nonsense()
     }
     async fn may_merge(&self, _: &Account, _: &str) -> Result<MergeRight, ForgeError> {
@@ -240,7 +240,7 @@ async fn an_answer_that_makes_no_sense_holds_up_only_who_insists_on_reviews() {
     ] {
         let mut place = ReviewFixture::with(policy).await;
         let deploy = &place.world.deploy;
-        let merges = ForgeMergedRequests {
+        let merges = ForgeMergedPullRequests {
             cluster: deploy.cluster.clone(),
             others: Vec::new(),
             branch: "main".to_owned(),
@@ -249,7 +249,7 @@ async fn an_answer_that_makes_no_sense_holds_up_only_who_insists_on_reviews() {
             source: deploy.pipeline.source.clone(),
         };
         place.world.deploy.review_gate = Some(ReviewGate {
-            merged_requests: Arc::new(merges),
+            merged_pull_requests: Arc::new(merges),
             address: None,
         });
         place.merged(REQUEST);

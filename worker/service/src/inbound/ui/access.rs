@@ -1,4 +1,4 @@
-//! Decides who may read the page and who may press its buttons. A loopback address alone proves
+//! Decides who may read the web UI and who may press its buttons. A loopback address alone proves
 //! little: a proxy on this machine has one too, and so has a browser that another site sends here.
 
 use std::net::IpAddr;
@@ -10,25 +10,25 @@ use axum::http::{HeaderMap, Version};
 use jiff::Timestamp;
 
 use super::session;
-use crate::config::PageConfig;
+use crate::config::WebUiConfig;
 use crate::inbound::connections::Accepted;
 use crate::inbound::signature::WebhookSecrets;
-use crate::web::page::layout::Visitor;
+use crate::web::ui::layout::Visitor;
 
 /// The token names no person.
 const TOKEN_HOLDER: &str = "owner";
 const MAX_NAME_BYTES: usize = 256;
 
-/// The ways into the page besides loopback.
+/// The ways into the web UI besides loopback.
 #[derive(Debug, Clone)]
-pub(crate) struct PageAccess {
+pub(crate) struct WebUiAccess {
     /// The API's, which the form exchanges for a cookie.
     pub(crate) token: Option<WebhookSecrets>,
-    pub(crate) proxy: Option<PageConfig>,
+    pub(crate) proxy: Option<WebUiConfig>,
 }
 
-impl PageAccess {
-    /// `None`: the request may not read the page.
+impl WebUiAccess {
+    /// `None`: the request may not read the web UI.
     pub(super) async fn visitor(&self, request: &Parts) -> Option<Visitor> {
         let reader = Visitor {
             may_sign_in: self.token.is_some(),

@@ -1,4 +1,4 @@
-//! Requests that change one thing each, open side by side: what people read first of each.
+//! Pull requests that change one thing each, open side by side: what people read first of each.
 
 use anyhow::{Result, ensure};
 
@@ -32,7 +32,7 @@ pub(crate) fn open(day: &Day) -> Result<()> {
 }
 
 pub(crate) fn are_told(day: &Day) -> Result<()> {
-    for (request, does) in [
+    for (pull_request, does) in [
         (5, "moves the mail of `example.org` to `ns2.example.org`"),
         (
             6,
@@ -44,7 +44,7 @@ pub(crate) fn are_told(day: &Day) -> Result<()> {
             "changes `/etc/ssh/sshd_config.d/50-windlass.conf` on all 4 nodes",
         ),
     ] {
-        day.tells_that_merging(request, does)?;
+        day.tells_that_merging(pull_request, does)?;
     }
     // Its text is part of two commands: one for certificates alone, and one for everything else.
     let first = "Merging changes the commands `change haproxy's certificates` and `reload haproxy`, which vps1, vps2 and vps3 run as root.**";
@@ -56,7 +56,7 @@ pub(crate) fn are_told(day: &Day) -> Result<()> {
     let first = "Not checked until someone with merge permission requests it.**";
     day.tells(12, first, ("pending", status))?;
 
-    for (request, part) in [
+    for (pull_request, part) in [
         (5, "**Keep `ns1.example.org` running for another minute:**"),
         (6, "\n- site  https://wiki.example.org/\n"),
         (7, " Anyone on the internet may connect then.\n"),
@@ -69,11 +69,11 @@ pub(crate) fn are_told(day: &Day) -> Result<()> {
         (11, "Push a fix, and it is checked again."),
         (12, "**Review it first:** then comment `windlass preview`"),
     ] {
-        day.shows(request, part)?;
+        day.shows(pull_request, part)?;
     }
     // What changes nothing needs no comment.
     day.until("a status of request 10", |state| {
-        let head = state.requests.get(&10).map(|it| it.head.as_str());
+        let head = state.pull_requests.get(&10).map(|it| it.head.as_str());
         let status = head.and_then(|head| state.status(head));
         status.is_some_and(|it| it.state == "success" && it.description == "changes no node")
     })?;

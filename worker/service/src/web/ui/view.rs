@@ -178,7 +178,7 @@ impl PageView {
         moment(at, &self.known().now)
     }
 
-    /// In the page's zone, by a format of `strftime`.
+    /// In the web UI's zone, by a format of `strftime`.
     pub(super) fn time(&self, at: Timestamp, format: &str) -> String {
         let zone = self.known().now.time_zone().clone();
         at.to_zoned_datetime(zone).strftime(format).to_string()

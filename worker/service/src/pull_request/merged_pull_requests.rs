@@ -1,7 +1,7 @@
-//! Finds the requests that a commit merges, with their reviews and holds. The forge says whether a
-//! request is merged, or Git where the forge is a moment behind. Reviews and holds are read from
-//! the comments instead of this worker's database, because another worker may have handled the
-//! request and its rows may not be replicated yet.
+//! Finds the pull requests that a commit merges, with their reviews and holds. The forge says
+//! whether a request is merged, or Git where the forge is a moment behind. Reviews and holds are
+//! read from the comments instead of this worker's database, because another worker may have
+//! handled the request and its rows may not be replicated yet.
 
 use std::collections::BTreeMap;
 
@@ -11,24 +11,24 @@ use parking_lot::Mutex;
 use windlass_adapters::git::mirror::BranchMove;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::ports::forge::{
-    Comment, ForgeError, ForgeReader, ForgeRequest, ListedRequest, RequestState,
+    Comment, ForgeError, ForgePullRequest, ForgeReader, ListedPullRequest, PullRequestState,
 };
 use windlass_adapters::store::Store;
-use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
+use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 use windlass_engine::plan::Merge;
 use windlass_model::ids::ClusterName;
 use windlass_model::release::Reviewable;
 use windlass_report::preview::CommentMetadata;
 
-use super::sticky_comment::{RequestKey, ours, recall, ruled};
-use crate::deploy::review_gate::{CommitRange, MergedRequest, MergedRequests};
+use super::sticky_comment::{PullRequestKey, ours, recall, ruled};
+use crate::deploy::review_gate::{CommitRange, MergedPullRequest, MergedPullRequests};
 use crate::pipeline::error::EventError;
 
-/// The requests of one cluster's forge.
+/// The pull requests of one cluster's forge.
 #[derive(Debug)]
-pub struct ForgeMergedRequests<F> {
+pub struct ForgeMergedPullRequests<F> {
     pub cluster: ClusterName,
-    /// Further clusters that the same requests belong to.
+    /// Further clusters that the same pull requests belong to.
     pub others: Vec<ClusterName>,
     /// The watched branch.
     pub branch: String,
@@ -38,7 +38,7 @@ pub struct ForgeMergedRequests<F> {
     pub source: GitSource,
 }
 
-/// What a request's comments say.
+/// What a pull request's comments say.
 #[derive(Debug, Default)]
 struct Said {
     ruled: Option<u64>,
@@ -46,7 +46,7 @@ struct Said {
     ours: Option<Comment>,
 }
 
-/// A request, and the commit that shows whether it is merged.
+/// A pull request, and the commit that shows whether it is merged.
 #[derive(Debug)]
 struct Found {
     known: Option<PullRequestRecord>,
@@ -58,8 +58,8 @@ struct Found {
 enum Merged {
     /// The forge names the merge's commit.
     By(String),
-    /// The forge can be a moment behind, so the request counts as merged if the branch contains
-    /// this head.
+    /// The forge can be a moment behind, so the pull request counts as merged if the branch
+    /// contains this head.
     Perhaps(String),
 }
 
@@ -71,11 +71,11 @@ impl Merged {
     }
 }
 
-impl<F: ForgeReader> MergedRequests for ForgeMergedRequests<F> {
+impl<F: ForgeReader> MergedPullRequests for ForgeMergedPullRequests<F> {
     fn brought<'a>(
         &'a self,
         span: CommitRange<'a>,
-    ) -> BoxFuture<'a, Result<Vec<MergedRequest>, EventError>> {
+    ) -> BoxFuture<'a, Result<Vec<MergedPullRequest>, EventError>> {
         async move {
             let asking = Asking {
                 strict: span.strict,
@@ -89,12 +89,12 @@ impl<F: ForgeReader> MergedRequests for ForgeMergedRequests<F> {
     }
 }
 
-impl<F: ForgeReader> ForgeMergedRequests<F> {
+impl<F: ForgeReader> ForgeMergedPullRequests<F> {
     async fn find(
         &self,
         span: CommitRange<'_>,
         asking: &Asking,
-    ) -> Result<Vec<MergedRequest>, EventError> {
+    ) -> Result<Vec<MergedPullRequest>, EventError> {
         let mut brought = Vec::new();
         for (number, found) in self.all(asking).await? {
             if !self.is_new(found.commit.commit(), span).await {
@@ -114,20 +114,22 @@ impl<F: ForgeReader> ForgeMergedRequests<F> {
                     // No worker has ever handled it.
                     continue;
                 }
-                self.store_request(number, &said).await?;
+                self.store_pull_request(number, &said).await?;
             }
-            if let Some(known) = known.filter(|known| known.stage == RequestPhase::Over) {
+            if let Some(known) = known.filter(|known| known.stage == PullRequestPhase::Over) {
                 // Its comment says that it was closed. In the open phase it is handled again, so
                 // that the comment reports the roll.
                 let known = PullRequestRecord {
-                    stage: RequestPhase::Open,
+                    stage: PullRequestPhase::Open,
                     ..known.clone()
                 };
-                self.store.remember_request(&self.cluster, &known).await?;
+                self.store
+                    .remember_pull_request(&self.cluster, &known)
+                    .await?;
             }
-            brought.push(MergedRequest {
+            brought.push(MergedPullRequest {
                 merge: Merge {
-                    request: number,
+                    pull_request: number,
                     reviewed: reviewed(mark.as_ref(), known),
                     merged: None,
                     released: false,
@@ -145,17 +147,17 @@ impl<F: ForgeReader> ForgeMergedRequests<F> {
         Ok(brought)
     }
 
-    /// The requests in this worker's database, and others that the forge lists.
+    /// The pull requests in this worker's database, and others that the forge lists.
     async fn all(&self, asking: &Asking) -> Result<BTreeMap<u64, Found>, EventError> {
-        let open = self.forge.open_requests(&self.branch).await;
+        let open = self.forge.open_pull_requests(&self.branch).await;
         let open = asking.or_known(open.map_err(of_question))?;
-        let merged = self.forge.merged_requests(&self.branch).await;
+        let merged = self.forge.merged_pull_requests(&self.branch).await;
         let merged = asking.or_known(merged.map_err(of_question))?;
         let mut all = BTreeMap::new();
-        for known in self.store.requests(&self.cluster).await? {
+        for known in self.store.pull_requests(&self.cluster).await? {
             let commit = self.merged(&known, open.as_deref()).await;
             let commit = asking.or_known(commit)?;
-            // If the forge does not answer for this request, the branch decides.
+            // If the forge does not answer for this pull request, the branch decides.
             let commit = commit.unwrap_or_else(|| perhaps(&known));
             if let Some(commit) = commit {
                 let found = Found {
@@ -174,9 +176,9 @@ impl<F: ForgeReader> ForgeMergedRequests<F> {
             if commit.commit().is_empty() || all.contains_key(&number) {
                 continue;
             }
-            // The store lists no request that is over. If its merge is recorded, it stays over; one
-            // that was closed may have been reopened.
-            let known = self.store.request(&self.cluster, number).await?;
+            // The store lists no pull request that is over. If its merge is recorded, it stays
+            // over; one that was closed may have been reopened.
+            let known = self.store.pull_request(&self.cluster, number).await?;
             if known.as_ref().is_none_or(|known| known.merged.is_none()) {
                 let found = Found {
                     known,
@@ -189,24 +191,26 @@ impl<F: ForgeReader> ForgeMergedRequests<F> {
         Ok(all)
     }
 
-    /// The commit that shows whether a recorded request is merged.
+    /// The commit that shows whether a recorded pull request is merged.
     async fn merged(
         &self,
         known: &PullRequestRecord,
-        open: Option<&[ListedRequest]>,
+        open: Option<&[ListedPullRequest]>,
     ) -> Result<Option<Merged>, EventError> {
-        if known.stage == RequestPhase::Merged
+        if known.stage == PullRequestPhase::Merged
             && let Some(commit) = &known.merged
         {
             return Ok(Some(Merged::By(commit.clone())));
         }
-        let is_open = |open: &[ListedRequest]| open.iter().any(|open| open.number == known.number);
+        let is_open =
+            |open: &[ListedPullRequest]| open.iter().any(|open| open.number == known.number);
         if open.is_none_or(is_open) {
             return Ok(perhaps(known));
         }
-        let request = self.forge.request(known.number).await;
+        let request = self.forge.pull_request(known.number).await;
         let request = request.map_err(of_question)?;
-        let request = request.filter(|request| matches!(request.stage, RequestState::Merged(_)));
+        let request =
+            request.filter(|request| matches!(request.stage, PullRequestState::Merged(_)));
         Ok(request.map(|request| Merged::By(made(request))))
     }
 
@@ -243,17 +247,20 @@ impl<F: ForgeReader> ForgeMergedRequests<F> {
         })
     }
 
-    /// Stores the request, so that its comment reports the roll even if the merge's webhook was
-    /// lost.
-    async fn store_request(&self, number: u64, said: &Said) -> Result<(), EventError> {
-        let of = RequestKey {
+    /// Stores the pull request, so that its comment reports the roll even if the merge's webhook
+    /// was lost.
+    async fn store_pull_request(&self, number: u64, said: &Said) -> Result<(), EventError> {
+        let of = PullRequestKey {
             cluster: &self.cluster,
             branch: &self.branch,
             number,
         };
         let ruled = (said.ruled, said.held.clone());
         let known = recall(&self.store, of, said.ours.as_ref(), ruled).await?;
-        Ok(self.store.remember_request(&self.cluster, &known).await?)
+        Ok(self
+            .store
+            .remember_pull_request(&self.cluster, &known)
+            .await?)
     }
 }
 
@@ -274,7 +281,7 @@ fn reviewed(
 fn seen(mark: Option<&CommentMetadata>, known: Option<&PullRequestRecord>) -> Option<String> {
     let base = match mark {
         Some(mark) => Some(&mark.base),
-        None => known.and_then(|known| Some(&known.preview.as_ref()?.request.base)),
+        None => known.and_then(|known| Some(&known.preview.as_ref()?.pull_request.base)),
     };
     base.filter(|base| !base.is_empty()).cloned()
 }
@@ -284,11 +291,13 @@ fn perhaps(known: &PullRequestRecord) -> Option<Merged> {
     head.map(Merged::Perhaps)
 }
 
-/// The merge's commit, or the request's head if the forge does not name one.
-fn made(request: ForgeRequest) -> String {
+/// The merge's commit, or the pull request's head if the forge does not name one.
+fn made(request: ForgePullRequest) -> String {
     match request.stage {
-        RequestState::Merged(Some(commit)) => commit,
-        RequestState::Merged(None) | RequestState::Open | RequestState::Closed => request.head,
+        PullRequestState::Merged(Some(commit)) => commit,
+        PullRequestState::Merged(None) | PullRequestState::Open | PullRequestState::Closed => {
+            request.head
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! `page` of `worker.yaml`: the proxy that may say who reads the page.
+//! `page` of `worker.yaml`: the proxy that may say who reads the web UI.
 
 use std::net::IpAddr;
 
@@ -9,7 +9,8 @@ use serde::Deserialize;
 /// Sign-in to the web UI through an authenticating proxy.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct PageConfig {
+#[serde(rename = "PageConfig")]
+pub struct WebUiConfig {
     /// The header with the user's name, such as `Remote-User`. The proxy must overwrite any value
     /// that a browser sends.
     pub user_header: String,
@@ -18,7 +19,7 @@ pub struct PageConfig {
     pub proxies: Vec<ProxyAddress>,
 }
 
-impl PageConfig {
+impl WebUiConfig {
     /// The message and the hint of a finding.
     pub(super) fn mistake(&self) -> Option<(&'static str, &'static str)> {
         if HeaderName::try_from(&self.user_header).is_err() {

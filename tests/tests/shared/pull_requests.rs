@@ -33,7 +33,7 @@ fn rolled(worker: &Worker, commit: &str) -> Option<String> {
 /// has.
 #[test]
 #[ignore = "lab: needs root"]
-fn a_merge_is_judged_by_a_worker_that_never_heard_of_the_request() -> Result<()> {
+fn a_merge_is_judged_by_a_worker_that_never_heard_of_the_pull_request() -> Result<()> {
     let place = Forge::make(ForgeKind::Gitea)?;
     let mut a = place.worker("a")?;
     wait_until(SOON, || place.holds("1")).with_context(|| a.log())?;

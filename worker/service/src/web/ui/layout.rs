@@ -25,7 +25,7 @@ pub const STYLE: &str = include_str!("page.css");
 
 static LAYOUT: Template = Template::new(include_str!("layout.html"));
 
-/// Who reads the page; an extension of each request that was let in.
+/// Who reads the web UI; an extension of each request that was let in.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Visitor {
     /// Of someone who may press buttons.

@@ -1,4 +1,4 @@
-//! The way into the owner's page, and what can be changed there. Its views are in `web/page`.
+//! The way into the web UI, and what can be changed there. Its views are in `web/ui`.
 
 pub(super) mod access;
 mod confirm;
@@ -16,15 +16,15 @@ use axum::routing::get;
 use axum::{Router, middleware};
 
 use crate::web::api::Api;
-use crate::web::page::{self, layout};
-use access::PageAccess;
+use crate::web::ui::{self, layout};
+use access::WebUiAccess;
 use guard::Guard;
 
-pub(super) fn router(api: Arc<Api>, access: PageAccess) -> Router {
+pub(super) fn router(api: Arc<Api>, access: WebUiAccess) -> Router {
     let access = Arc::new(access);
     let guard = Arc::new(Guard::new(Arc::clone(&access)));
     let css = [(CONTENT_TYPE, "text/css; charset=utf-8")];
-    page::router(Arc::clone(&api))
+    ui::router(Arc::clone(&api))
         .merge(confirm::router(api))
         .route_layer(middleware::from_fn_with_state(guard, guard::admit))
         .merge(sign_in::router(access))

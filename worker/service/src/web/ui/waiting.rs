@@ -1,11 +1,12 @@
-//! The view "Waiting": commits that are not rolled, dead events, open requests, locks and freezes.
+//! The view "Waiting": commits that are not rolled, dead events, open pull requests, locks and
+//! freezes.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
 use serde_json::{Value, json};
-use windlass_adapters::store::requests::{PullRequestRecord, RequestPhase};
+use windlass_adapters::store::pull_requests::{PullRequestPhase, PullRequestRecord};
 use windlass_model::model::freeze::{Freeze, Window};
 use windlass_report::preview::CommitState;
 use windlass_report::report::alert::AlertKind;
@@ -61,16 +62,16 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
     });
     let waiting = commits.len() + usize::from(taken_back.is_some());
     let mut top = top(waiting.max(usize::from(is_held)) + dead.len());
-    let requests = api.store.requests(cluster).await?;
-    let requests = requests
+    let pull_requests = api.store.pull_requests(cluster).await?;
+    let pull_requests = pull_requests
         .iter()
-        .filter(|own| own.stage == RequestPhase::Open);
-    let requests: Vec<_> = requests.take(MOST_ROWS).map(request).collect();
+        .filter(|own| own.stage == PullRequestPhase::Open);
+    let pull_requests: Vec<_> = pull_requests.take(MOST_ROWS).map(pull_request).collect();
     top.shape = format!(
         "{} {waiting} {} {is_held} {}",
         top::shape(commits.iter().copied()),
         dead.len(),
-        requests.len()
+        pull_requests.len()
     );
     let lock = known
         .nodes()
@@ -84,7 +85,7 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
         "holding_html": (!is_held).then(|| view.button("Hold the branch", "hold", None)),
         "events": events.collect::<Vec<_>>(),
         "more_events": dead.len().saturating_sub(MOST_SHOWN),
-        "requests": requests,
+        "requests": pull_requests,
         "lock": lock.map(|own| clean(&own.reason)),
         "freezes": freezes(view),
     }))
@@ -126,7 +127,7 @@ fn top(count: usize) -> Top {
     }
 }
 
-fn request(own: &PullRequestRecord) -> Value {
+fn pull_request(own: &PullRequestRecord) -> Value {
     let status = own.status.as_ref().map(|(_, status)| status);
     let mark = match status.map(|own| own.state) {
         Some(CommitState::Success) => StateMark::Ok,

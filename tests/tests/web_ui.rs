@@ -1,7 +1,7 @@
-//! The owner's page in a real browser and the notifications, beside a real worker on two machines: a
+//! The web UI in a real browser and the notifications, beside a real worker on two machines: a
 //! roll that succeeds, one that goes back, one that is stuck, one that is taken back, a file changed
 //! by hand, a site that is down, nodes that are away. Pictures of every view stay in
-//! `target/tmp/page`.
+//! `target/tmp/web-ui`.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
@@ -40,14 +40,14 @@ struct Owner {
 
 #[test]
 #[ignore = "lab: needs root"]
-fn the_page_follows_a_cluster_through_good_and_bad_rolls() -> Result<()> {
+fn the_web_ui_follows_a_cluster_through_good_and_bad_rolls() -> Result<()> {
     let lab = two_machines()?;
     let cluster = Cluster::make(&lab)?;
     cluster.write_component(&component())?;
     cluster.append("cluster.yaml", FREEZE)?;
     cluster.commit("Add a note")?;
     cluster.push()?;
-    let pictures = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("page");
+    let pictures = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("web-ui");
     std::fs::create_dir_all(&pictures)?;
     let (notify, notified) = webhook()?;
     let mut owner = Owner {

@@ -16,13 +16,13 @@ const MAX_PREVIEW_BYTES: usize = 512 * 1024;
 /// How many changes for the outside such a row keeps: a comment made from it alone still names the
 /// first ones.
 const MOST_EFFECTS: usize = 100;
-/// Requests that are over are kept this long, because they can be reopened.
+/// Pull requests that are over are kept this long, because they can be reopened.
 const KEPT_DAYS: i64 = 90;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[serde(rename = "Stage")]
-pub enum RequestPhase {
+pub enum PullRequestPhase {
     #[default]
     Open,
     /// Merged, and how it was rolled is not told to its end.
@@ -30,12 +30,12 @@ pub enum RequestPhase {
     Over,
 }
 
-/// What is known of a request; the same at all workers that share its cluster.
+/// What is known of a pull request; the same at all workers that share its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "KnownRequest")]
 pub struct PullRequestRecord {
     pub number: u64,
-    pub stage: RequestPhase,
+    pub stage: PullRequestPhase,
     pub head: String,
     /// The commit of the branch that it was previewed against.
     pub base: String,
@@ -88,7 +88,7 @@ impl PullRequestRecord {
         }
     }
 
-    /// Whether the preview is outdated: request, base or nodes have changed since.
+    /// Whether the preview is outdated: pull request, base or nodes have changed since.
     pub fn is_behind(&self, head: &str, base: &str, settled: Option<Timestamp>) -> bool {
         // A withheld preview did not run, so its base does not matter.
         let has_run = !self.base.is_empty();
@@ -119,8 +119,8 @@ impl PullRequestRecord {
         newer.refused.sort_unstable();
         if let (Some(brief), Some(full)) = (&newer.preview, older.preview)
             && brief.verdict == Verdict::Checking
-            && (brief.bundle, brief.whole, &brief.request.head)
-                == (full.bundle, full.whole, &full.request.head)
+            && (brief.bundle, brief.whole, &brief.pull_request.head)
+                == (full.bundle, full.whole, &full.pull_request.head)
         {
             // The newer one was read back from the comment, which lacks the details.
             newer.preview = Some(full);
@@ -129,7 +129,7 @@ impl PullRequestRecord {
     }
 }
 
-impl RequestPhase {
+impl PullRequestPhase {
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Open => "open",
@@ -140,7 +140,7 @@ impl RequestPhase {
 }
 
 impl Store {
-    pub async fn request(
+    pub async fn pull_request(
         &self,
         cluster: &ClusterName,
         number: u64,
@@ -148,7 +148,8 @@ impl Store {
         let name = cluster.to_string();
         let found = self.call(
             move |connection| -> Result<Option<PullRequestRecord>, StoreError> {
-                let Some(RequestRow { mut known, .. }) = find(connection, &name, number)? else {
+                let Some(PullRequestRow { mut known, .. }) = find(connection, &name, number)?
+                else {
                     return Ok(None);
                 };
                 if let Some(preview) = &mut known.preview
@@ -167,7 +168,7 @@ impl Store {
         found.await
     }
 
-    pub async fn remember_request(
+    pub async fn remember_pull_request(
         &self,
         cluster: &ClusterName,
         known: &PullRequestRecord,
@@ -186,7 +187,7 @@ impl Store {
             put(
                 &transaction,
                 &name,
-                RequestRow {
+                PullRequestRow {
                     known,
                     at,
                     replicated: false,
@@ -234,8 +235,8 @@ impl Store {
         .await
     }
 
-    /// The requests that are not over.
-    pub async fn requests(
+    /// The pull requests that are not over.
+    pub async fn pull_requests(
         &self,
         cluster: &ClusterName,
     ) -> Result<Vec<PullRequestRecord>, StoreError> {
@@ -257,7 +258,7 @@ impl Store {
     }
 }
 
-pub(super) struct RequestRow {
+pub(super) struct PullRequestRow {
     pub(super) known: PullRequestRecord,
     pub(super) at: i64,
     pub(super) replicated: bool,
@@ -267,7 +268,7 @@ pub(super) fn find(
     connection: &Connection,
     cluster: &str,
     number: u64,
-) -> rusqlite::Result<Option<RequestRow>> {
+) -> rusqlite::Result<Option<PullRequestRow>> {
     let row = connection
         .prepare_cached(
             "SELECT body, changed, told FROM request WHERE cluster = ?1 AND number = ?2",
@@ -279,7 +280,7 @@ pub(super) fn find(
     // A row that an older version wrote in another format is ignored.
     Ok(row.and_then(|(body, at, replicated)| {
         let known = serde_json::from_str(&body).ok()?;
-        Some(RequestRow {
+        Some(PullRequestRow {
             known,
             at,
             replicated,
@@ -290,9 +291,9 @@ pub(super) fn find(
 pub(super) fn put(
     connection: &Connection,
     cluster: &str,
-    row: RequestRow,
+    row: PullRequestRow,
 ) -> Result<(), StoreError> {
-    let RequestRow {
+    let PullRequestRow {
         mut known,
         at,
         replicated,

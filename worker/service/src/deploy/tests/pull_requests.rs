@@ -1,4 +1,4 @@
-//! Commands that people type in a request, and what the comment reports after the merge.
+//! Commands that people type in a pull request, and what the comment reports after the merge.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
-use windlass_adapters::ports::forge::ForgeRequest;
+use windlass_adapters::ports::forge::ForgePullRequest;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
 use windlass_adapters::store::reports::Report;
@@ -16,7 +16,7 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::Digest;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::{
-    CommentLimits, CommentMetadata, ForgeKind, Preview, RenderedFinding, Request, Verdict,
+    CommentLimits, CommentMetadata, ForgeKind, Preview, PullRequest, RenderedFinding, Verdict,
 };
 use windlass_report::report::diff::SharedDiff;
 
@@ -43,7 +43,7 @@ pub(super) struct Same {
 impl Previewer for Same {
     async fn preview(
         &self,
-        request: &ForgeRequest,
+        request: &ForgePullRequest,
         _: bool,
         _: &CancellationToken,
     ) -> Option<Preview> {
@@ -63,7 +63,7 @@ impl Previewer for Same {
 }
 
 pub(super) fn preview(head: &str, base: &str, bundle: Digest) -> Preview {
-    let request = Request {
+    let request = PullRequest {
         number: REQUEST,
         head: head.to_owned(),
         base: base.to_owned(),
@@ -79,15 +79,15 @@ pub(super) fn preview(head: &str, base: &str, bundle: Digest) -> Preview {
     preview
 }
 
-pub(super) struct RequestFixture {
+pub(super) struct PullRequestFixture {
     pub(super) world: DeployFixture,
     pub(super) paper: Paper,
     pub(super) letters: Letters,
     pub(super) requests: PullRequestHandler<Paper, Same>,
 }
 
-impl RequestFixture {
-    /// With an open request that was previewed.
+impl PullRequestFixture {
+    /// With an open pull request that was previewed.
     pub(super) async fn new() -> Self {
         let (world, paper) = (DeployFixture::new(), Paper::default());
         let letters = Letters::new(&world);
@@ -118,7 +118,7 @@ impl RequestFixture {
 
     pub(super) async fn run(&self, comment: Option<u64>) -> Result<(), EventError> {
         let cluster = &self.requests.cluster;
-        let event = Event::new(EventKind::Request, "/test", cluster, "id");
+        let event = Event::new(EventKind::PullRequest, "/test", cluster, "id");
         let data = serde_json::json!({ "request": REQUEST, "comment": comment });
         Box::pin(self.requests.run(&event.with(data))).await
     }
@@ -216,7 +216,7 @@ pub(super) fn back() -> Outcome {
 
 #[tokio::test]
 async fn our_comment_that_somebody_edits_says_again_what_is_so() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let first = place.comment();
     for edited in [
         first.replacen("**", "**Not so: ", 1),
@@ -230,7 +230,7 @@ async fn our_comment_that_somebody_edits_says_again_what_is_so() {
 
 #[tokio::test]
 async fn a_comment_begins_with_a_verdict() {
-    let mut place = RequestFixture::new().await;
+    let mut place = PullRequestFixture::new().await;
     place.paper.sheet().comments.clear();
     place.elsewhere("a");
     place.requests.previews.fails = true;
@@ -243,8 +243,8 @@ async fn a_comment_begins_with_a_verdict() {
 }
 
 #[tokio::test]
-async fn a_request_is_held_over_a_restart_and_released_by_who_may_merge() {
-    let mut place = RequestFixture::new().await;
+async fn a_pull_request_is_held_over_a_restart_and_released_by_who_may_merge() {
+    let mut place = PullRequestFixture::new().await;
     let (status, comment) = (place.paper.status(), place.comment());
     assert!(status.starts_with("Success: "), "{status}");
     assert_eq!(place.types("alice", "windlass hold").await, None);
@@ -273,7 +273,7 @@ async fn a_request_is_held_over_a_restart_and_released_by_who_may_merge() {
 
 #[tokio::test]
 async fn whose_rights_are_not_shown_may_hold_and_nothing_else() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place.types("hidden", "windlass hold").await;
     let status = place.paper.status();
     assert!(
@@ -288,7 +288,7 @@ async fn whose_rights_are_not_shown_may_hold_and_nothing_else() {
 
 #[tokio::test]
 async fn a_merge_that_is_held_says_who_holds_it_until_it_is_released() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place.types("alice", "windlass hold").await;
     place.paper.merged(REQUEST, Some("merge"));
     place.wake(None).await;
@@ -320,7 +320,7 @@ async fn a_merge_that_is_held_says_who_holds_it_until_it_is_released() {
 
 #[tokio::test]
 async fn what_is_not_as_reviewed_is_shown_and_released_as_it_was_shown() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place.paper.merged(REQUEST, Some("merge"));
     let (store, cluster) = (&place.requests.store, &place.requests.cluster);
     let new = Digest::of(b"new");
@@ -353,13 +353,13 @@ async fn what_is_not_as_reviewed_is_shown_and_released_as_it_was_shown() {
     place.ended(new, rolled).await;
     place.wake(None).await;
     assert!(place.paper.status().starts_with("Success: rolled out"));
-    let known = store.request(cluster, REQUEST).await.unwrap().unwrap();
+    let known = store.pull_request(cluster, REQUEST).await.unwrap().unwrap();
     assert_eq!(known.waits, None);
 }
 
 #[tokio::test]
 async fn that_nothing_is_tried_again_does_not_hide_how_it_went_back() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     place.paper.merged(REQUEST, Some("merge"));
     let reviewed = Digest::of(b"reviewed");
     place.ended(reviewed, back()).await;
@@ -372,7 +372,7 @@ async fn that_nothing_is_tried_again_does_not_hide_how_it_went_back() {
 
 #[tokio::test]
 async fn commands_that_no_webhook_told_of_are_found_once() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let start = Timestamp::now();
     let missed = async |since| place.requests.missed(REQUEST, since).await.unwrap();
     let delivered = place.paper.says(REQUEST, "alice", "windlass explain WL601");
@@ -400,7 +400,7 @@ async fn commands_that_no_webhook_told_of_are_found_once() {
 
 #[tokio::test]
 async fn when_the_forge_wants_to_be_asked_again_is_passed_on() {
-    let place = RequestFixture::new().await;
+    let place = PullRequestFixture::new().await;
     let pause = Duration::from_secs(600);
     place.paper.sheet().away = true;
     place.paper.sheet().again = Some(pause);

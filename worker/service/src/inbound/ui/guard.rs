@@ -15,10 +15,10 @@ use axum::response::{IntoResponse as _, Response};
 use futures_util::StreamExt as _;
 use tokio::sync::Semaphore;
 
-use super::access::PageAccess;
+use super::access::WebUiAccess;
 use super::sign_in;
 use crate::inbound::connections::{Accepted, MAX_CONNECTIONS};
-use crate::web::page::layout::HEADERS;
+use crate::web::ui::layout::HEADERS;
 
 pub(super) const MAX_STREAMS: usize = MAX_CONNECTIONS / 4;
 /// How often the reader of a stream is checked again.
@@ -26,12 +26,12 @@ const RECHECK: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(super) struct Guard {
-    access: Arc<PageAccess>,
+    access: Arc<WebUiAccess>,
     streams: Arc<Semaphore>,
 }
 
 impl Guard {
-    pub(super) fn new(access: Arc<PageAccess>) -> Self {
+    pub(super) fn new(access: Arc<WebUiAccess>) -> Self {
         let streams = Arc::new(Semaphore::new(MAX_STREAMS));
         Self { access, streams }
     }

@@ -1,4 +1,4 @@
-//! Reads a form only if the browser says that it comes from our own page. Another site can have a
+//! Reads a form only if the browser says that it comes from our own web UI. Another site can have a
 //! browser send a form with the cookie or the proxy's login, but cannot set these headers.
 
 use axum::body::Body;
@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use serde::de::DeserializeOwned;
 
 use crate::inbound::body::Reader;
-use crate::web::page::layout::HEADERS;
+use crate::web::ui::layout::HEADERS;
 
 const MAX_BODY_BYTES: usize = 8 * 1024;
 
@@ -37,14 +37,14 @@ impl FormReader {
     }
 }
 
-/// Whether the browser reached the page over TLS, which ends at a proxy.
+/// Whether the browser reached the web UI over TLS, which ends at a proxy.
 pub(super) fn is_https(headers: &HeaderMap) -> bool {
     text(headers, ORIGIN.as_str()).is_some_and(|origin| origin.starts_with("https://"))
         || text(headers, "x-forwarded-proto") == Some("https")
 }
 
 fn is_own(headers: &HeaderMap) -> bool {
-    // `same-site` is not enough: the cluster's sites often share the page's domain.
+    // `same-site` is not enough: the cluster's sites often share the web UI's domain.
     if let Some(site) = headers.get("sec-fetch-site") {
         return site == "same-origin";
     }

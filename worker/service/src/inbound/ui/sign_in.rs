@@ -20,12 +20,12 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use windlass_model::percent::encode_path;
 
-use super::access::PageAccess;
+use super::access::WebUiAccess;
 use super::origin::{FormReader, is_https};
 use super::session;
 use crate::inbound::connections::Accepted;
 use crate::inbound::signature::{Denied, SenderProof};
-use crate::web::page::layout::{Frame, HEADERS, Template, respond};
+use crate::web::ui::layout::{Frame, HEADERS, Template, respond};
 
 static VIEW: Template = Template::new(include_str!("sign_in.html"));
 
@@ -36,7 +36,7 @@ const MAX_ADDRESSES: usize = 256;
 
 #[derive(Debug)]
 struct SignIn {
-    access: Arc<PageAccess>,
+    access: Arc<WebUiAccess>,
     forms: FormReader,
     /// The beginning of the minute, and the attempts since.
     attempts: Mutex<(Instant, HashMap<Option<IpAddr>, u32>)>,
@@ -80,7 +80,7 @@ impl Destination {
     }
 }
 
-pub(super) fn router(access: Arc<PageAccess>) -> Router {
+pub(super) fn router(access: Arc<WebUiAccess>) -> Router {
     let state = SignIn {
         access,
         forms: FormReader::new(),

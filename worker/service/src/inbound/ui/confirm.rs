@@ -19,8 +19,8 @@ use super::origin::FormReader;
 use super::proposal::{Button, ButtonTarget, Proposal};
 use super::sign_in;
 use crate::web::api::Api;
-use crate::web::page::html::sentence;
-use crate::web::page::layout::{Frame, HEADERS, Template, Visitor, failed, respond};
+use crate::web::ui::html::sentence;
+use crate::web::ui::layout::{Frame, HEADERS, Template, Visitor, failed, respond};
 
 static VIEW: Template = Template::new(include_str!("confirm.html"));
 

@@ -15,7 +15,7 @@ use windlass_model::codes::checks::CHECK_REFUSED;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::{
-    Preview, Radius, RenderedFinding, Request, Roll, TurnWords, Verdict,
+    Preview, PullRequest, Radius, RenderedFinding, Roll, TurnWords, Verdict,
 };
 use windlass_report::report::diff::{FileDiff, SharedDiff};
 use windlass_service::web::previews;
@@ -24,7 +24,7 @@ const BROWSER: &str = "chromium-headless-shell";
 const DIFF: &str = "@@ -1,4 +1,5 @@\n global\n-  maxconn 1000\n+  maxconn 2000\n+  <script>document.title = 'taken'</script>\n end\n";
 
 fn preview() -> Preview {
-    let request = Request {
+    let pull_request = PullRequest {
         number: 12,
         head: "fedcba9876543210".to_owned(),
         base: "0123456789abcdef".to_owned(),
@@ -35,7 +35,7 @@ fn preview() -> Preview {
         of: 4,
         files: 4,
     };
-    let mut preview = Preview::new("example".parse().unwrap(), request, verdict);
+    let mut preview = Preview::new("example".parse().unwrap(), pull_request, verdict);
     let warning = Finding::warning(CHECK_REFUSED, "a line that nobody expects").quoting(
         "/etc/haproxy/haproxy.cfg",
         3,
@@ -146,7 +146,7 @@ const MEASURE: &str = "<script>document.body.dataset.overflow = document.documen
 async fn on_a_telephone_nothing_is_wider_than_the_screen_whatever_the_verdict() {
     let mut refused = preview();
     refused.verdict = Verdict::Refused;
-    refused.request.branch = "a-branch-with-a-name-that-has-no-end".repeat(5);
+    refused.pull_request.branch = "a-branch-with-a-name-that-has-no-end".repeat(5);
     let path = "deeper/".repeat(20);
     refused.diffs[0].file.path = format!("/etc/{path}haproxy.cfg").parse().unwrap();
     refused.diffs[0].file.diff = Some(format!("@@ -1 +1 @@\n-x\n+{}\n", "long".repeat(100)));

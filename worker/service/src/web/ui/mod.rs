@@ -1,4 +1,4 @@
-//! The owner's page: rendered by the worker, readable without scripts.
+//! The web UI: rendered by the worker, readable without scripts.
 
 mod certificates;
 mod chart;

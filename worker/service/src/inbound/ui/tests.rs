@@ -15,10 +15,10 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
 use super::*;
-use crate::config::PageConfig;
+use crate::config::WebUiConfig;
 use crate::inbound::connections::{self, Accepted};
 use crate::inbound::signature::WebhookSecrets;
-use crate::web::page::layout::Visitor;
+use crate::web::ui::layout::Visitor;
 
 const TOKEN: &str = "a-token-that-nobody-guesses";
 const LOCAL: (&str, &str) = ("host", "localhost:8320");
@@ -37,9 +37,9 @@ impl Site {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("token"), TOKEN).unwrap();
         let proxies = proxies.iter().map(|it| (*it).to_owned().try_into());
-        let access = Arc::new(PageAccess {
+        let access = Arc::new(WebUiAccess {
             token: has_token.then(|| WebhookSecrets::new(vec![dir.path().join("token")])),
-            proxy: Some(PageConfig {
+            proxy: Some(WebUiConfig {
                 user_header: "Remote-User".to_owned(),
                 proxies: proxies.map(Result::unwrap).collect(),
             }),
