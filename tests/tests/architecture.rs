@@ -4,9 +4,10 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use sources::{CRATES, Sources, root};
+use sources::{CRATES, Sources, root, rust_files};
 
 mod disguises;
+mod exports;
 mod sources;
 
 /// The crates without I/O, clock or randomness.
@@ -183,7 +184,7 @@ fn every_crate_has_its_place() {
 
 /// This includes their tests, which would otherwise be rebuilt after an edit in a later crate.
 #[test]
-fn a_crate_uses_only_earlier_ones_and_no_facade() {
+fn a_crate_uses_only_earlier_ones() {
     for (index, folder) in CRATES.into_iter().enumerate() {
         let mut misplaced = dependencies(folder, |_| true);
         misplaced.retain(|package| match package.strip_prefix("windlass-") {
@@ -312,19 +313,11 @@ fn only_the_program_embeds_the_starter_and_the_manual() {
         let named = ["repo-template", "docs/", ".md\""];
         line.contains("include_") && named.iter().any(|name| line.contains(name))
     };
-    let mut folders = vec![root().join("worker"), root().join("tests")];
-    let mut embedding = Vec::new();
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).expect("a folder") {
-            let path = entry.expect("an entry").path();
-            if path.is_dir() {
-                folders.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "rs") {
-                let text = fs::read_to_string(&path).expect("a source file");
-                embedding.extend(text.lines().any(is_data).then_some(path));
-            }
-        }
-    }
+    let mut embedding = rust_files();
+    embedding.retain(|path| {
+        let text = fs::read_to_string(path).expect("a source file");
+        text.lines().any(is_data)
+    });
     assert_eq!(embedding, [root().join("worker/src/embedded_files.rs")]);
 }
 

@@ -25,6 +25,23 @@ pub(super) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
+/// All Rust files of the workspace, with the tests.
+pub(super) fn rust_files() -> Vec<PathBuf> {
+    let mut folders = vec![root().join("worker"), root().join("tests")];
+    let mut files = Vec::new();
+    while let Some(folder) = folders.pop() {
+        for entry in std::fs::read_dir(folder).expect("a folder") {
+            let path = entry.expect("an entry").path();
+            if path.is_dir() {
+                folders.push(path);
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
+                files.push(path);
+            }
+        }
+    }
+    files
+}
+
 /// The folder of a module's crate, then its path in that crate.
 type ModulePath = Vec<String>;
 
