@@ -70,7 +70,7 @@ fn a_node_that_is_down_is_behind_and_catches_up() -> anyhow::Result<()> {
 }
 
 /// A machine that hangs while it is changed: its connections stay open and nothing answers. When it
-/// wakes, its dead-man is due.
+/// wakes, its rollback timer is due.
 fn freezes_in_its_turn(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     cluster.note("fourth", 3)?;
     let vps1 = lab.node("vps1");
@@ -82,8 +82,8 @@ fn freezes_in_its_turn(lab: &Lab, cluster: &Cluster) -> anyhow::Result<()> {
     under_way.go_on_until("does not answer")?;
     vps1.thaw()?;
     let said = under_way.finish()?;
-    // The dead-man and the worker both react when it wakes; whichever is first, no node is left
-    // behind.
+    // The rollback timer and the worker both react when it wakes; whichever is first, no node is
+    // left behind.
     let held = match said.code {
         Some(0) => "fourth",
         _ => {

@@ -115,7 +115,7 @@ fn quarantine(model: &Model, components: &Components, bundle: &Bundle) -> Digest
         holder: String::new(),
         current: None,
         previous: None,
-        attempt: None,
+        latest_turn: None,
         drift: BTreeMap::new(),
         standing: None,
         rolled_back: Vec::new(),

@@ -74,7 +74,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Requires that nothing is half done: the program reports so, and no dead-man is armed.
+    /// Requires that nothing is half done: the program reports so, and no rollback timer is armed.
     pub fn is_whole(&self, lab: &Lab) -> anyhow::Result<()> {
         // An uncorrected rollback exits with 1, and leaves the cluster whole too.
         let said = self.says(&["status", "--format", "json"])?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use windlass_adapters::node::{Nodes, SshLogin, SshTarget};
 use windlass_adapters::ports::{Fence, NodeError, NodeReader, NodeWriter};
 use windlass_engine::members::{MembershipStep, StepKind};
-use windlass_engine::observed::{AttemptPhase, NodeState};
+use windlass_engine::observed::{NodeState, TurnRecordPhase};
 use windlass_engine::plan::{ChangeKind, FileChange, Turn};
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::release::{
@@ -79,8 +79,8 @@ impl Bench {
         self.nodes.status(&self.name).await.unwrap()
     }
 
-    pub async fn phase(&self) -> AttemptPhase {
-        self.status().await.attempt.unwrap().phase
+    pub async fn phase(&self) -> TurnRecordPhase {
+        self.status().await.latest_turn.unwrap().phase
     }
 
     pub async fn stage(&self, token: &str, base: Option<&Release>, target: &Release) {
@@ -122,8 +122,8 @@ impl Bench {
         let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(60);
         while tokio::time::Instant::now() < deadline {
             let state = self.nodes.status(&self.name).await;
-            let attempt = state.ok().and_then(|state| state.attempt);
-            if attempt.is_some_and(|attempt| attempt.phase == AttemptPhase::RolledBack) {
+            let turn = state.ok().and_then(|state| state.latest_turn);
+            if turn.is_some_and(|turn| turn.phase == TurnRecordPhase::RolledBack) {
                 return;
             }
             tokio::time::sleep(std::time::Duration::from_millis(200)).await;

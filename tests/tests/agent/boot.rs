@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use windlass_adapters::ports::NodeWriter;
-use windlass_engine::observed::AttemptPhase;
+use windlass_engine::observed::TurnRecordPhase;
 use windlass_model::release::Release;
 use windlass_tests::lab::wait_until;
 
@@ -70,7 +70,7 @@ async fn no_service_starts_with_unconfirmed_files_and_the_steps_wait_for_the_boo
     assert_eq!(bench.read("/root/met"), "active\n");
     let state = bench.status().await;
     assert_eq!(state.rolled_back, [new.meta.digest]);
-    let reason = state.attempt.unwrap().reason;
+    let reason = state.latest_turn.unwrap().reason;
     assert_eq!(
         reason,
         "the node went down before the release was confirmed"
@@ -83,7 +83,7 @@ async fn a_step_that_fails_at_boot_is_tried_again_and_the_lock_is_free_meanwhile
     let bench = unconfirmed("test -e /root/address").await;
     bench.cut_power();
     wait_for_journal(&bench, "trying again");
-    assert_eq!(bench.phase().await, AttemptPhase::RollingBack);
+    assert_eq!(bench.phase().await, TurnRecordPhase::RollingBack);
     bench.sh("flock -w 20 /var/lib/windlass/lock touch /root/address");
     bench.wait_rolled_back().await;
     assert!(!bench.read(JOURNAL).contains("stuck"));
@@ -104,7 +104,7 @@ async fn the_boot_gives_up_in_the_end_and_a_person_gets_an_answer_at_once() {
     assert!(answer.contains("phase\tstuck"), "{answer}");
     assert_eq!(bench.read("/root/tries").lines().count(), 4);
     bench.sh("touch /root/mended; sh /var/lib/windlass/agent recover");
-    assert_eq!(bench.phase().await, AttemptPhase::RolledBack);
+    assert_eq!(bench.phase().await, TurnRecordPhase::RolledBack);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -118,7 +118,10 @@ async fn a_cancelled_roll_stays_blameless_when_going_back_is_interrupted() {
     bench.wait_rolled_back().await;
     let state = bench.status().await;
     assert_eq!(state.rolled_back, []);
-    assert_eq!(state.attempt.unwrap().reason, "cancelled: ann stopped it");
+    assert_eq!(
+        state.latest_turn.unwrap().reason,
+        "cancelled: ann stopped it"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -148,7 +151,7 @@ async fn a_damaged_agent_and_damaged_recovery_units_are_installed_again() {
     let whole = bench.read(&agent);
     for damaged in ["", &whole[..whole.len() / 2], "no-such-program\n"] {
         std::fs::write(bench.path(&agent), damaged).unwrap();
-        assert_eq!(bench.phase().await, AttemptPhase::Staged);
+        assert_eq!(bench.phase().await, TurnRecordPhase::Staged);
         assert!(bench.read(&agent) == whole);
     }
     bench.sh("cd /etc/systemd/system; true >windlass-recover.service

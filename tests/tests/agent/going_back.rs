@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use windlass_adapters::ports::{NodeError, NodeWriter};
-use windlass_engine::observed::AttemptPhase;
+use windlass_engine::observed::TurnRecordPhase;
 use windlass_engine::plan::Turn;
 use windlass_model::release::Release;
 
@@ -41,7 +41,10 @@ async fn assert_old(bench: &Bench, one: &Release, two: &Release) {
         Some(one.meta.digest)
     );
     assert_eq!(state.rolled_back, [two.meta.digest]);
-    assert_eq!(state.attempt.unwrap().phase, AttemptPhase::RolledBack);
+    assert_eq!(
+        state.latest_turn.unwrap().phase,
+        TurnRecordPhase::RolledBack
+    );
     assert!(state.drift.is_empty(), "{:?}", state.drift);
     assert!(
         !bench
@@ -76,7 +79,7 @@ async fn a_failing_step_goes_back_at_once_and_tells_its_last_words() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
-async fn nobody_confirms_and_the_dead_man_goes_back() {
+async fn nobody_confirms_and_the_rollback_timer_goes_back() {
     let (bench, one, two) = prepared(|_| ()).await;
     bench.activate("1-b", 2).await.unwrap();
     bench.wait_rolled_back().await;
@@ -138,12 +141,12 @@ async fn a_confirmed_release_outlives_a_reboot() {
         state.current.map(|release| release.digest),
         Some(two.meta.digest)
     );
-    assert_eq!(state.attempt.unwrap().phase, AttemptPhase::Confirmed);
+    assert_eq!(state.latest_turn.unwrap().phase, TurnRecordPhase::Confirmed);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
-async fn a_confirmed_attempt_can_be_taken_back() {
+async fn a_confirmed_turn_can_be_taken_back() {
     let (bench, one, two) = prepared(|_| ()).await;
     bench.activate("1-b", 60).await.unwrap();
     bench.confirm("1-b").await.unwrap();
@@ -153,7 +156,7 @@ async fn a_confirmed_attempt_can_be_taken_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
-async fn either_the_confirmation_wins_or_the_dead_man() {
+async fn either_the_confirmation_wins_or_the_rollback_timer() {
     let bench = Bench::boot();
     let mut base = release(&[(OLD, "0\n")]);
     bench.roll("1-start", &turn(None, &base), &base).await;
@@ -171,18 +174,18 @@ async fn either_the_confirmation_wins_or_the_dead_man() {
         }
         let state = bench.status().await;
         let (release, phase) = match confirmed {
-            Ok(()) => (&next, AttemptPhase::Confirmed),
-            Err(_) => (&base, AttemptPhase::RolledBack),
+            Ok(()) => (&next, TurnRecordPhase::Confirmed),
+            Err(_) => (&base, TurnRecordPhase::RolledBack),
         };
-        wins[usize::from(phase == AttemptPhase::Confirmed)] += 1;
-        assert_eq!(state.attempt.unwrap().phase, phase);
+        wins[usize::from(phase == TurnRecordPhase::Confirmed)] += 1;
+        assert_eq!(state.latest_turn.unwrap().phase, phase);
         assert_eq!(state.current.unwrap().digest, release.meta.digest);
         assert!(state.drift.is_empty());
-        if phase == AttemptPhase::Confirmed {
+        if phase == TurnRecordPhase::Confirmed {
             base = next;
         }
     }
-    println!("dead-man {}, confirmation {}", wins[0], wins[1]);
+    println!("rollback timer {}, confirmation {}", wins[0], wins[1]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -199,7 +202,7 @@ async fn an_extended_timer_does_not_fire_at_its_first_deadline() {
     assert_eq!(timers, "1", "the first timer is still armed");
     // A timer that fired while `extend` held the lock has no effect either.
     bench.sh("sh /var/lib/windlass/agent deadman 1-b windlass-deadman-1-b-000");
-    assert_eq!(bench.phase().await, AttemptPhase::Activated);
+    assert_eq!(bench.phase().await, TurnRecordPhase::Activated);
     bench.confirm("1-b").await.unwrap();
 }
 
@@ -228,7 +231,7 @@ async fn a_release_that_cannot_be_read_leaves_the_node_stuck_until_it_can() {
     let stuck = bench.rollback("1-b").await;
     assert!(matches!(stuck, Err(NodeError::Stuck { .. })), "{stuck:?}");
     bench.sh(&format!("chmod a+x {awk}"));
-    assert_eq!(bench.phase().await, AttemptPhase::Stuck);
+    assert_eq!(bench.phase().await, TurnRecordPhase::Stuck);
     bench.rollback("1-b").await.unwrap();
     assert_old(&bench, &one, &two).await;
 }
@@ -243,7 +246,7 @@ async fn a_backward_step_that_fails_leaves_the_node_stuck_until_it_is_mended() {
     .await;
     let stuck = bench.activate("1-b", 60).await;
     assert!(matches!(stuck, Err(NodeError::Stuck { .. })), "{stuck:?}");
-    assert_eq!(bench.phase().await, AttemptPhase::Stuck);
+    assert_eq!(bench.phase().await, TurnRecordPhase::Stuck);
     assert_eq!(bench.read(OLD), "old\n");
     bench.sh("touch /root/mended; rm /root/backward");
     bench.rollback("1-b").await.unwrap();
@@ -332,8 +335,8 @@ async fn a_worker_that_came_back_and_then_died_does_not_condemn_its_release() {
     assert_eq!(bench.read(OLD), "old\n");
     let state = bench.status().await;
     assert_eq!(state.rolled_back, []);
-    let attempt = state.attempt.unwrap();
-    assert!(attempt.reason.starts_with("cancelled"), "{attempt:?}");
+    let latest = state.latest_turn.unwrap();
+    assert!(latest.reason.starts_with("cancelled"), "{latest:?}");
     bench.roll("1-c", &turn(Some(&one), &two), &two).await;
 }
 
@@ -361,9 +364,9 @@ async fn the_connection_that_activated_can_neither_extend_nor_confirm() {
         assert!(ends[0].starts_with("end\tok"), "{said}");
         assert!(ends[1].starts_with("end\trefused"), "{said}");
         assert!(ends[2].starts_with("end\trefused"), "{said}");
-        assert_eq!(bench.phase().await, AttemptPhase::Activated);
+        assert_eq!(bench.phase().await, TurnRecordPhase::Activated);
         assert!(ssh(&calls[2]).contains("end\tok"));
-        assert_eq!(bench.phase().await, AttemptPhase::Confirmed);
+        assert_eq!(bench.phase().await, TurnRecordPhase::Confirmed);
     }
 }
 
@@ -388,7 +391,7 @@ async fn a_read_only_directory_changes_nothing() {
     assert!(why.contains("Read-only"), "{why}");
     bench.node().make_writable("/etc/demo/inner").unwrap();
     assert_eq!(bench.sh("ls -A /etc/demo"), "inner\nold.conf");
-    assert_eq!(bench.phase().await, AttemptPhase::Staged);
+    assert_eq!(bench.phase().await, TurnRecordPhase::Staged);
     bench.activate("1-b", 60).await.unwrap();
     assert_eq!(bench.read(inner), "changed\n");
 }

@@ -2,7 +2,7 @@
 //! the whole old release or the whole new one.
 
 use windlass_adapters::ports::NodeWriter;
-use windlass_engine::observed::AttemptPhase;
+use windlass_engine::observed::TurnRecordPhase;
 use windlass_model::release::Release;
 use windlass_tests::series::places;
 
@@ -109,7 +109,7 @@ async fn killed_at_any_command_of_a_turn_the_node_is_old_or_new_and_never_mixed(
         recover(&bench);
         let state = bench.status().await;
         let place = format!("at {at}: {}", bench.sh("cat /run/shim/died || true"));
-        if state.attempt.unwrap().phase == AttemptPhase::Confirmed {
+        if state.latest_turn.unwrap().phase == TurnRecordPhase::Confirmed {
             assert_ne!(fingerprint(&bench), before, "{place}");
             assert_eq!(state.current.unwrap().digest, new.meta.digest, "{place}");
             assert!(state.drift.is_empty(), "{place}: {:?}", state.drift);
@@ -149,13 +149,13 @@ async fn killed_at_any_command_of_going_back_it_goes_on_going_back() {
         deaths += u32::from(died);
         recover(&bench);
         let place = format!("at {at}: {}", bench.sh("cat /run/shim/died || true"));
-        // If it was killed before it had written anything, the dead-man is still armed.
-        if bench.phase().await == AttemptPhase::Activated {
+        // If it was killed before it had written anything, the rollback timer is still armed.
+        if bench.phase().await == TurnRecordPhase::Activated {
             bench.rollback(&token).await.unwrap();
         }
         let state = bench.status().await;
-        let phase = state.attempt.unwrap().phase;
-        assert_eq!(phase, AttemptPhase::RolledBack, "{place}");
+        let phase = state.latest_turn.unwrap().phase;
+        assert_eq!(phase, TurnRecordPhase::RolledBack, "{place}");
         assert_eq!(fingerprint(&bench), before, "{place}");
         assert!(state.drift.is_empty(), "{place}: {:?}", state.drift);
         if !died {

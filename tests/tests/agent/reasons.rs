@@ -50,7 +50,7 @@ async fn an_answer_quotes_the_step_that_failed_and_no_other() {
         why(bench.rollback("1-b").await),
         "rollback: stop named: exit status 4: it hangs"
     );
-    assert_eq!(bench.status().await.attempt.unwrap().reason, both);
+    assert_eq!(bench.status().await.latest_turn.unwrap().reason, both);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,7 +64,7 @@ async fn only_a_cancellation_is_blameless_and_no_name_that_looks_like_one() {
         blamed.push(new.meta.digest);
         let state = bench.status().await;
         assert_eq!(state.rolled_back, blamed);
-        assert!(!state.attempt.unwrap().reason.starts_with("cancelled: "));
+        assert!(!state.latest_turn.unwrap().reason.starts_with("cancelled: "));
     }
     for (token, reason, is_blamed) in [
         ("1-c", "cancelled-orders: vps1: no answer", true),

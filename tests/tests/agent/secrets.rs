@@ -142,7 +142,7 @@ async fn a_replaced_secret_is_scrubbed_from_going_back_and_from_the_stored_reaso
     let stuck = nodes.rollback(&fence, "1-b", name, "a page shows new/one");
     let stuck = stuck.await.unwrap_err().to_string();
     assert!(stuck.ends_with(": alone <secret>"), "{stuck}");
-    let reason = bench.status().await.attempt.unwrap().reason;
+    let reason = bench.status().await.latest_turn.unwrap().reason;
     assert!(reason.starts_with("a page shows <secret>; "), "{reason}");
     let modes = bench.sh("stat -c %a /var/lib/windlass/releases/*/secrets");
     assert_eq!(modes, "600\n600");

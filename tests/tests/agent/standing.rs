@@ -1,6 +1,6 @@
-//! The confirmed release below an attempt that changed nothing.
+//! The confirmed release below a turn that changed nothing.
 
-use windlass_engine::observed::AttemptPhase;
+use windlass_engine::observed::TurnRecordPhase;
 
 use super::bench::{Bench, OLD, release, turn};
 
@@ -17,26 +17,26 @@ async fn a_confirmed_release_goes_back_although_another_was_staged_since() {
     let three = release(&[(OLD, "never\n")]);
     bench.stage("1-c", Some(&two), &three).await;
     let state = bench.status().await;
-    assert_eq!(state.attempt.unwrap().token, "1-c");
+    assert_eq!(state.latest_turn.unwrap().token, "1-c");
     let standing = state.standing.unwrap();
     assert_eq!(
         (standing.token.as_str(), standing.phase),
-        ("1-b", AttemptPhase::Confirmed)
+        ("1-b", TurnRecordPhase::Confirmed)
     );
     bench.rollback("1-b").await.unwrap();
     assert_eq!(bench.read(OLD), "old\n");
     let state = bench.status().await;
-    let latest = state.attempt.unwrap();
+    let latest = state.latest_turn.unwrap();
     assert_eq!(
         (latest.token.as_str(), latest.phase),
-        ("1-b", AttemptPhase::RolledBack)
+        ("1-b", TurnRecordPhase::RolledBack)
     );
     assert_eq!(state.standing, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
-async fn nothing_stands_under_an_attempt_that_changed_something() {
+async fn nothing_stands_under_a_turn_that_changed_something() {
     let bench = Bench::boot();
     let (one, two) = (release(&[(OLD, "old\n")]), release(&[(OLD, "changed\n")]));
     bench.roll("1-a", &turn(None, &one), &one).await;

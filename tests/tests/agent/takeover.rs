@@ -1,9 +1,9 @@
 //! One worker takes a turn over from another: the node refuses every call of the old one, and the
-//! new one continues the same attempt.
+//! new one continues the same turn.
 
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::{Claimed, Fence, NodeError, NodeReader, NodeWriter};
-use windlass_engine::observed::AttemptPhase;
+use windlass_engine::observed::TurnRecordPhase;
 use windlass_engine::plan::Turn;
 use windlass_model::fence::next_generation;
 use windlass_model::release::Release;
@@ -95,14 +95,17 @@ async fn a_worker_that_was_overtaken_is_refused_at_every_verb() {
         let taken = world.claim(&second, number + 1).await.unwrap();
         assert_eq!(taken.before, (number, fence(number).holder));
         let before = world.bench.status().await;
-        assert_eq!(before.attempt, taken.state.attempt);
+        assert_eq!(before.latest_turn, taken.state.latest_turn);
         for verb in VERBS.iter().chain(&["claim"]) {
             let said = world.say(first, number, verb, &token).await;
             let refused = matches!(said, Err(NodeError::Fenced { .. }));
             assert!(refused, "{verb} after {:?}: {said:?}", &VERBS[..reached]);
         }
         let after = world.bench.status().await;
-        assert_eq!((after.attempt, after.fence), (before.attempt, number + 1));
+        assert_eq!(
+            (after.latest_turn, after.fence),
+            (before.latest_turn, number + 1)
+        );
         world
             .say(&second, number + 1, "rollback", &token)
             .await
@@ -115,7 +118,7 @@ async fn a_worker_that_was_overtaken_is_refused_at_every_verb() {
 /// Another worker calls each verb, and the one that takes over next repeats it.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
-async fn the_next_worker_goes_on_with_the_same_attempt_at_every_phase() {
+async fn the_next_worker_goes_on_with_the_same_turn_at_every_phase() {
     let world = TakeoverFixture::new().await;
     let mut number = 1000;
     for verb in VERBS {
@@ -134,7 +137,10 @@ async fn the_next_worker_goes_on_with_the_same_attempt_at_every_phase() {
     }
     let state = world.bench.status().await;
     assert_eq!(state.current.unwrap().digest, world.old.meta.digest);
-    assert_eq!(state.attempt.unwrap().phase, AttemptPhase::RolledBack);
+    assert_eq!(
+        state.latest_turn.unwrap().phase,
+        TurnRecordPhase::RolledBack
+    );
     assert_eq!(world.bench.read("/root/done"), "forward\nbackward\n");
 }
 

@@ -1,7 +1,7 @@
 //! A turn that succeeds, and what it must not do.
 
 use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
-use windlass_engine::observed::{AttemptPhase, DriftKind};
+use windlass_engine::observed::{DriftKind, TurnRecordPhase};
 use windlass_model::release::Release;
 
 use super::bench::{Bench, NEW, OLD, ZONE, check, command, fence, path, release, turn, zone};
@@ -214,14 +214,14 @@ async fn every_verb_may_be_repeated() {
     for _ in 0..2 {
         bench.rollback("1-a").await.unwrap();
     }
-    assert_eq!(bench.phase().await, AttemptPhase::RolledBack);
+    assert_eq!(bench.phase().await, TurnRecordPhase::RolledBack);
     assert!(!bench.exists("/etc/demo"));
     assert!(bench.status().await.current.is_none());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
-async fn two_attempts_at_once_are_refused_and_so_is_another_base() {
+async fn two_turns_at_once_are_refused_and_so_is_another_base() {
     let bench = Bench::boot();
     let one = release(&[(OLD, "one\n")]);
     let two = release(&[(OLD, "two\n")]);

@@ -2,7 +2,7 @@
 //! configuration.
 
 use windlass_adapters::ports::{NodeError, NodeWriter};
-use windlass_engine::observed::AttemptPhase;
+use windlass_engine::observed::TurnRecordPhase;
 use windlass_engine::plan::Turn;
 use windlass_model::release::Release;
 
@@ -138,7 +138,7 @@ async fn what_an_owner_has_turned_off_stays_off_when_a_later_release_goes_back()
         matches!(failed, Err(NodeError::Failed { .. })),
         "{failed:?}"
     );
-    assert_eq!(bench.phase().await, AttemptPhase::RolledBack);
+    assert_eq!(bench.phase().await, TurnRecordPhase::RolledBack);
     // `web` ran, so the command restarted and enabled it: going back corrects that too.
     assert_eq!(settled(&bench), before, "the component stays");
 
@@ -156,7 +156,7 @@ async fn what_an_owner_has_turned_off_stays_off_when_a_later_release_goes_back()
 /// An older version of the agent adopted the units, noted nothing about them, and stopped half way.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "lab: needs root"]
-async fn an_attempt_without_notes_about_units_goes_back_by_its_steps() {
+async fn a_turn_without_notes_about_units_goes_back_by_its_steps() {
     let bench = Bench::boot();
     let one = release(&[(OLD, "old\n")]);
     let mut first = turn(None, &one);

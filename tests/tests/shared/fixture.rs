@@ -96,7 +96,7 @@ impl WorkersFixture {
         })
     }
 
-    /// How often each attempt on a node reached this phase, by the node's own journal.
+    /// How often each turn on a node reached this phase, by the node's own journal.
     pub fn times(&self, node: &str, phase: &str) -> BTreeMap<String, usize> {
         let journal = self.lab.node(node).root().join("var/lib/windlass/journal");
         let text = fs::read_to_string(journal).unwrap_or_default();
@@ -112,7 +112,7 @@ impl WorkersFixture {
         times
     }
 
-    /// Requires that no machine carried out an attempt twice.
+    /// Requires that no machine carried out a turn twice.
     pub fn check_turns(&self) -> Result<()> {
         for node in self.lab.nodes() {
             for phase in ["activating", "confirmed"] {

@@ -195,8 +195,8 @@ pub trait NodeWriter: NodeReader {
         token: &str,
         node: &NodeName,
     ) -> impl Future<Output = Result<(), NodeError>> + Send;
-    /// Arms the dead-man for `seconds`, changes the files, runs the actions. If a step fails, the
-    /// node has restored the old release already.
+    /// Arms the rollback timer for `seconds`, changes the files, runs the actions. If a step fails,
+    /// the node has restored the old release already.
     fn activate(
         &self,
         fence: &Fence,
@@ -218,7 +218,7 @@ pub trait NodeWriter: NodeReader {
         token: &str,
         node: &NodeName,
     ) -> impl Future<Output = Result<(), NodeError>> + Send;
-    /// Restores the release from before this attempt. Succeeds if the node has done so already.
+    /// Restores the release from before this turn. Succeeds if the node has done so already.
     fn rollback(
         &self,
         fence: &Fence,

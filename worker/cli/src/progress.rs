@@ -56,7 +56,7 @@ impl Observer for LiveProgress {
                 self.width.store(width, Ordering::Relaxed);
             }
             RollEvent::Cancelled => self.output.error(&stop::describe_stop(plan, state)),
-            RollEvent::Surveyed { failing, .. } => {
+            RollEvent::Prechecked { failing, .. } => {
                 self.excused.store(failing.len(), Ordering::Relaxed);
             }
             _ => {}

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::Fence;
 use windlass_adapters::store::latest_roll::ROLLBACK;
-use windlass_engine::observed::{Attempt, Observed};
+use windlass_engine::observed::{Observed, TurnRecord};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{TakingBack, taken_back_by_majority};
 use windlass_model::fence::next_generation;
@@ -27,7 +27,7 @@ use super::taken_commit::BeforeRollback;
 use super::{Exit, roll_driver, stop};
 
 /// One node's turn that is to be taken back.
-type Turn = (NodeName, Attempt);
+type Turn = (NodeName, TurnRecord);
 
 pub(super) async fn run(
     session: &Session<'_>,
@@ -185,10 +185,10 @@ async fn take_turns_back(
     mut back: TakeBack<'_, Nodes>,
     turns: &[Turn],
 ) -> Outcome {
-    for (node, attempt) in turns {
+    for (node, turn) in turns {
         if session.cancel.is_cancelled() {
             back.leave(node);
-        } else if wait_for_node(session, node, back.turn(node, attempt)).await {
+        } else if wait_for_node(session, node, back.turn(node, turn)).await {
             session.output.note(&format!("{node} rolled back"));
         }
     }

@@ -8,7 +8,7 @@ use tokio::sync::Mutex;
 use windlass_adapters::node::{Nodes, SshTarget};
 use windlass_adapters::probe::NetProber;
 use windlass_engine::members::Standing;
-use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
+use windlass_engine::observed::{NodeObservation, Observed, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_model::model::{self, Drift, Model};
 use windlass_operations::backup::coverage::{self, BackupShortfall};
@@ -301,11 +301,11 @@ async fn facts(session: &Session<'_>, model: &Model, status: &ClusterStatus) -> 
         for seen in observed.nodes.values_mut() {
             if let NodeObservation::State(state) = seen {
                 state
-                    .attempt
-                    .take_if(|it| it.phase == AttemptPhase::RolledBack);
+                    .latest_turn
+                    .take_if(|it| it.phase == TurnRecordPhase::RolledBack);
                 state
                     .standing
-                    .take_if(|it| it.phase == AttemptPhase::RolledBack);
+                    .take_if(|it| it.phase == TurnRecordPhase::RolledBack);
             }
         }
     }

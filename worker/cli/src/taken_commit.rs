@@ -7,7 +7,7 @@ use jiff::ZonedDateTime;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_adapters::store::reports::Report;
-use windlass_engine::observed::{Attempt, Observed};
+use windlass_engine::observed::{Observed, TurnRecord};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{TakingBack, taken_back};
 use windlass_model::ids::{NodeName, is_full_commit};
@@ -68,10 +68,10 @@ impl BeforeRollback<'_> {
     }
 
     /// The commit is the one that a node still holds; where none does, that of the latest report.
-    fn commit(&self, session: &Session<'_>, turns: &[(NodeName, Attempt)]) -> TakenCommit {
-        let held = turns.iter().find_map(|(node, attempt)| {
+    fn commit(&self, session: &Session<'_>, turns: &[(NodeName, TurnRecord)]) -> TakenCommit {
+        let held = turns.iter().find_map(|(node, turn)| {
             let current = self.observed.state(node)?.current.as_ref()?;
-            (current.digest == attempt.target).then(|| with_subject(session, &current.commit))
+            (current.digest == turn.target).then(|| with_subject(session, &current.commit))
         });
         let reported = || {
             let report = self.latest?;
@@ -92,7 +92,7 @@ impl BeforeRollback<'_> {
         taking: &TakingBack,
     ) -> Option<NamedCommit> {
         let turns = taking.turns.iter();
-        let reading = turns.map(|(node, attempt)| stored_commit(nodes, node, attempt));
+        let reading = turns.map(|(node, turn)| stored_commit(nodes, node, turn));
         let mut commits: BTreeSet<Option<String>> = join_all(reading).await.into_iter().collect();
         commits.extend(taking.back.iter().map(|node| {
             let current = self.observed.state(node)?.current.as_ref()?;
@@ -124,8 +124,8 @@ fn with_subject(session: &Session<'_>, commit: &str) -> NamedCommit {
 
 /// The commit of the release that a node goes back to. The agent reports only the current one, and
 /// keeps the other beside it.
-async fn stored_commit(nodes: &Nodes, node: &NodeName, attempt: &Attempt) -> Option<String> {
-    let base = attempt.base?;
+async fn stored_commit(nodes: &Nodes, node: &NodeName, turn: &TurnRecord) -> Option<String> {
+    let base = turn.base?;
     let script = format!(
         "head -c 2000 /var/lib/windlass/releases/{base}/release.json | grep -o '\"commit\":\"[0-9a-f]*\"' | head -n 1"
     );

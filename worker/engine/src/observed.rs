@@ -24,11 +24,12 @@ pub struct NodeState {
     /// The release last confirmed.
     pub current: Option<ReleaseMeta>,
     pub previous: Option<Digest>,
-    /// The latest attempt, finished or not.
-    pub attempt: Option<Attempt>,
-    /// The one confirmed last, where the latest attempt has changed nothing and so left it standing.
+    /// The latest turn, finished or not.
+    #[serde(rename = "attempt")]
+    pub latest_turn: Option<TurnRecord>,
+    /// The one confirmed last, where the latest turn has changed nothing and so left it standing.
     #[serde(default)]
-    pub standing: Option<Attempt>,
+    pub standing: Option<TurnRecord>,
     /// Owned files that are not as the confirmed release says.
     pub drift: BTreeMap<NodePath, DriftKind>,
     /// Digests of releases that were rolled back on this node, newest last.
@@ -110,14 +111,14 @@ impl NodeState {
 
     /// The fence of the turn that it confirmed last; `None` after that turn was rolled back.
     pub(crate) fn confirmed_fence(&self) -> Option<u64> {
-        let attempt = self.standing.as_ref().or(self.attempt.as_ref())?;
-        (attempt.phase == AttemptPhase::Confirmed).then_some(attempt.fence)
+        let turn = self.standing.as_ref().or(self.latest_turn.as_ref())?;
+        (turn.phase == TurnRecordPhase::Confirmed).then_some(turn.fence)
     }
 
     /// Whether a turn is changing its files and services right now.
     pub fn is_changing(&self) -> bool {
-        use AttemptPhase::{Activated, Activating, RollingBack};
-        let phase = self.attempt.as_ref().map(|attempt| attempt.phase);
+        use TurnRecordPhase::{Activated, Activating, RollingBack};
+        let phase = self.latest_turn.as_ref().map(|turn| turn.phase);
         matches!(phase, Some(Activating | Activated | RollingBack))
     }
 
@@ -131,26 +132,28 @@ impl NodeState {
     }
 }
 
+/// A turn as the node records it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Attempt {
-    /// Unguessable, one per attempt.
+#[serde(rename = "Attempt")]
+pub struct TurnRecord {
+    /// Unguessable, one per turn.
     pub token: String,
     pub fence: u64,
     pub base: Option<Digest>,
     pub target: Digest,
-    pub phase: AttemptPhase,
+    pub phase: TurnRecordPhase,
     /// Why it went back, in words; empty otherwise.
     pub reason: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum AttemptPhase {
+#[serde(rename = "AttemptPhase", rename_all = "kebab-case")]
+pub enum TurnRecordPhase {
     /// On the node, nothing live touched.
     Staged,
-    /// Files and services are being changed; the dead-man is armed.
+    /// Files and services are being changed; the rollback timer is armed.
     Activating,
-    /// Changed; the dead-man waits for the confirmation.
+    /// Changed; the rollback timer waits for the confirmation.
     Activated,
     Confirmed,
     RollingBack,

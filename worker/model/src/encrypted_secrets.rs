@@ -61,7 +61,7 @@ pub fn all(snapshot: &Snapshot) -> impl Iterator<Item = EncryptedSecret<'_>> {
 }
 
 /// Reports what is in the folder and is not an encrypted secret.
-pub(crate) fn survey(snapshot: &Snapshot) -> Findings {
+pub(crate) fn check(snapshot: &Snapshot) -> Findings {
     files(snapshot).filter_map(wrong).collect()
 }
 
@@ -139,7 +139,7 @@ mod tests {
         );
         let found: Vec<&str> = all(&snapshot).map(|secret| secret.name).collect();
         assert_eq!(found, ["xfer_key"]);
-        assert!(survey(&snapshot).is_empty());
+        assert!(check(&snapshot).is_empty());
     }
 
     #[test]
@@ -154,7 +154,7 @@ mod tests {
             ("secrets/h.age", &cut),
         ];
         let snapshot = Snapshot::of_texts("a", texts);
-        let found = survey(&snapshot);
+        let found = check(&snapshot);
         let reported: Vec<(String, &str)> = found
             .iter()
             .map(|finding| {

@@ -19,10 +19,10 @@
 #   check TOKEN             runs the checks in private mount, network and process namespaces in which the
 #                           new files are at their final paths; the machine itself does not notice
 #   drain / undrain TOKEN   runs the commands that take this machine out of service and back in
-#   activate TOKEN SECONDS  keeps copies, arms the dead-man, renames the new files into place, runs the
-#                           forward steps; a step that fails makes everything go back at once
-#   extend TOKEN SECONDS    gives the dead-man SECONDS more
-#   confirm TOKEN           keeps the new release and disarms the dead-man
+#   activate TOKEN SECONDS  keeps copies, arms the rollback timer, renames the new files into place, runs
+#                           the forward steps; a step that fails makes everything go back at once
+#   extend TOKEN SECONDS    gives the rollback timer SECONDS more
+#   confirm TOKEN           keeps the new release and disarms the rollback timer
 #   rollback TOKEN REASON   puts back what was there before; may be repeated
 #   run SECONDS             runs the shell text on stdin (a probe) and says how it ended
 #   state NAME UNIT…        runs the shell text on stdin, and says what this machine is in the system NAME
@@ -36,7 +36,7 @@
 #   read                    the stored files whose paths come on stdin, without secret ones
 #   read-secret             the secret ones alone: a worker that lost its disk takes certificates back with it
 #   forget                  removes what Windlass keeps here, but none of the files it manages
-#   deadman TOKEN UNIT      called by the dead-man's timer: goes back
+#   deadman TOKEN UNIT      called by the rollback timer: goes back
 #   recover                 goes back from what was interrupted, or is stuck; for a person
 #   boot-files, boot-steps  the same at boot, in two parts: the files before any service starts, the steps afterwards
 #

@@ -77,7 +77,7 @@ refuse_same_connection() { # that one still stands says nothing: a firewall may 
 		end refused "this is the connection that activated; only a new one shows that the node can be reached"
 }
 
-refuse_beside_another() { # one attempt at a time
+refuse_beside_another() { # one turn at a time
 	get "$root/attempt"
 	other=$got
 	[ -n "$other" ] && [ "$other" != "$1" ] || return 0

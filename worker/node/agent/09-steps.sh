@@ -1,5 +1,5 @@
 
-# ---- Steps, and the dead-man ----------------------------------------------------------------------------
+# ---- Steps, and the rollback timer ----------------------------------------------------------------------
 
 mark_log() { # what is logged from here on belongs to what is done next
 	[ -s "$at/log" ] && log_mark=$(stat -c %s "$at/log" 2>/dev/null) || log_mark=0

@@ -29,10 +29,10 @@ verb_status() { # verb_status [glance|''] [DIGEST]
 	get "$root/attempts/$latest/phase"
 	case $got in staged | rolled-back)
 		get "$root/confirmed"
-		[ "$got" = "$latest" ] || tell_attempt standing "$got"
+		[ "$got" = "$latest" ] || tell_turn standing "$got"
 		;;
 	esac
-	tell_attempt attempt "$latest"
+	tell_turn attempt "$latest"
 	[ ! -f "$root/rolled-back" ] || sed "s/^/rolled-back$tab/" "$root/rolled-back"
 	[ ! -f "$root/failed" ] || sed "s/^/failed$tab/" "$root/failed"
 	pointed current
@@ -45,7 +45,7 @@ verb_status() { # verb_status [glance|''] [DIGEST]
 	end ok
 }
 
-tell_attempt() { # tell_attempt KEY TOKEN: and loads it
+tell_turn() { # tell_turn KEY TOKEN: and loads it
 	[ -n "$2" ] && [ -f "$root/attempts/$2/phase" ] || return 0
 	load "$2"
 	get "$at/fence"

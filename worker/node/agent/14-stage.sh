@@ -115,7 +115,7 @@ WantedBy=$2"
 	printf '%s\n' "$1" >>"$scratch/enable"
 }
 
-tidy() { # tidy [PATH…]: removes these, and the releases and attempts that nothing refers to
+tidy() { # tidy [PATH…]: removes these, and the releases and turns that nothing refers to
 	get "$root/confirmed"
 	last=$got
 	kept=" $token $last "

@@ -99,7 +99,7 @@ verb_extend() { # verb_extend TOKEN SECONDS
 	end ok
 }
 
-rename_release() { # the release says what this attempt calls it; what it said before is kept for going back
+rename_release() { # the release says what this turn calls it; what it said before is kept for going back
 	own=$root/releases/$target/release.json
 	[ -f "$at/release.old" ] || save "$at/release.old" <"$own" || return 1
 	save "$own" <"$at/release.json"

@@ -40,7 +40,7 @@ undo() { # files, kernel settings, steps and units; says in $failed what failed 
 	[ -z "$failed" ]
 }
 
-go_back() { # go_back REASON: as it was before this attempt. Every part of it may be repeated
+go_back() { # go_back REASON: as it was before this turn. Every part of it may be repeated
 	failed='' quoted=''
 	export WINDLASS_ROLLBACK=1
 	begin_going_back "$1" || {
@@ -151,7 +151,7 @@ verb_rollback() { # verb_rollback TOKEN REASON
 	end ok
 }
 
-retire() { # retire REASON: an attempt that has changed nothing
+retire() { # retire REASON: a turn that has changed nothing
 	leave_no_trace
 	put_reason "$at/reason" "$1" && set_phase rolled-back || {
 		make_room
@@ -160,13 +160,13 @@ retire() { # retire REASON: an attempt that has changed nothing
 	disarm
 }
 
-make_room() { # a full disk must not keep an attempt that has changed nothing from being over
+make_room() { # a full disk must not keep a turn that has changed nothing from being over
 	rm -rf "$at/keep.tar" "$at/bound"
 	pointed previous
 	[ "$target" = "$base" ] || [ "$target" = "$got" ] || rm -rf "$root/releases/$target"
 }
 
-leave_no_trace() { # of an attempt that has changed nothing
+leave_no_trace() { # of a turn that has changed nothing
 	lists
 	drop_brought
 	export WINDLASS_ROLLBACK=1

@@ -1,7 +1,7 @@
 
 # ---- After an interruption or a boot --------------------------------------------------------------------
 
-is_unfinished() { # loads the latest attempt: whether it must go back, and in $why the reason
+is_unfinished() { # loads the latest turn: whether it must go back, and in $why the reason
 	get "$root/attempt"
 	[ -n "$got" ] && [ -f "$root/attempts/$got/phase" ] || end ok "there is nothing to do"
 	load "$got"

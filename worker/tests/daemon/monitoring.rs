@@ -190,7 +190,9 @@ fn rules_and_dashboards_ask_for_what_workers_serve() {
     push_a_node_that_is_away(&alone);
     let _first = alone.start();
     let metrics = || alone.get("/metrics").unwrap().1;
-    wait("the survey", || metrics().contains("windlass_node_info{"));
+    wait("the health check", || {
+        metrics().contains("windlass_node_info{")
+    });
     let away = "windlass_node_info{cluster=\"example\",node=\"vps1\",state=\"away\",commit=\"\"} 1";
     assert!(metrics().contains(away), "{}", metrics());
     assert!(!metrics().contains("windlass_drifted_files{"));

@@ -226,8 +226,8 @@ fn a_majority_rolls_back_only_the_newest_commit() {
         if let NodeObservation::State(state) = seen {
             let release = state.current.as_mut().unwrap();
             release.commit = "new".to_owned();
-            let attempt = serde_json::json!({ "token": "t", "fence": 1, "target": release.digest, "phase": "confirmed", "reason": "" });
-            state.attempt = serde_json::from_value(attempt).unwrap();
+            let turn = serde_json::json!({ "token": "t", "fence": 1, "target": release.digest, "phase": "confirmed", "reason": "" });
+            state.latest_turn = serde_json::from_value(turn).unwrap();
         }
     }
     let order = NODES.map(|name| name.parse::<NodeName>().unwrap());

@@ -181,12 +181,12 @@ impl Machines<'_> {
 
     /// What the step comes to, after its `Begun`.
     fn perform(&self, plan: &Plan, step: &RollStep) -> RollEvent {
-        if let RollStep::Survey(survey) = step {
+        if let RollStep::Precheck(precheck) = step {
             let result = |(node, gate): &(NodeName, Gate)| {
                 let (ok, seen) = (self.passes(node, gate), "503".to_owned());
                 Some(ProbeResult { ok, seen })
             };
-            return survey.judge(plan, &Vec::from_iter(survey.gates.iter().map(result)));
+            return precheck.judge(plan, &Vec::from_iter(precheck.gates.iter().map(result)));
         }
         let (node, act) = (step.node().unwrap().clone(), step.act().unwrap());
         let RollStep::Hold(hold) = step else {
@@ -219,7 +219,7 @@ pub(crate) fn holding(release: &Release, now: Timestamp) -> NodeObservation {
         holder: String::new(),
         current: Some(release.meta.clone()),
         previous: None,
-        attempt: None,
+        latest_turn: None,
         standing: None,
         drift: BTreeMap::new(),
         rolled_back: Vec::new(),

@@ -208,7 +208,7 @@ fn running(release: &Release, model: &Model) -> NodeObservation {
         holder: "worker".to_owned(),
         current: Some(release.meta.clone()),
         previous: None,
-        attempt: None,
+        latest_turn: None,
         drift: BTreeMap::new(),
         standing: None,
         rolled_back: Vec::new(),

@@ -78,7 +78,7 @@ impl NodeReader for Nodes {
             holder: "worker".to_owned(),
             current: Some(release.meta),
             previous: None,
-            attempt: None,
+            latest_turn: None,
             drift: BTreeMap::new(),
             standing: None,
             rolled_back: Vec::new(),

@@ -7,8 +7,8 @@ use crate::lab::Node;
 
 /// Every file that a component may own, with the values that change whenever it is rewritten.
 const FILES: &str = "find /etc /usr/local -xdev -type f -printf '%p %i %C@ %T@\\n' | sort";
-/// How the latest attempt on a node ended, and why.
-const ATTEMPT: &str =
+/// How the latest turn on a node ended, and why.
+const LATEST_TURN: &str =
     "cd /var/lib/windlass && cd attempts/$(cat attempt) && cat phase && cat reason";
 
 impl Stage<'_> {
@@ -131,10 +131,10 @@ impl Stage<'_> {
                 cut_off.unwrap_or("it was not")
             ),
         )?;
-        let attempt = self.lab.node(&node).sh(ATTEMPT)?;
+        let turn = self.lab.node(&node).sh(LATEST_TURN)?;
         screen.claim(
-            attempt == "rolled-back\nthe release was not confirmed in time",
-            &format!("{node} healed itself: {}", super::one_line(&attempt)),
+            turn == "rolled-back\nthe release was not confirmed in time",
+            &format!("{node} healed itself: {}", super::one_line(&turn)),
         )?;
         for node in self.lab.nodes() {
             let login = node.ssh("true")?;

@@ -6,8 +6,8 @@ use std::net::IpAddr;
 
 use flate2::read::GzDecoder;
 use windlass_engine::observed::{
-    Attempt, ComponentState, DriftKind, DueMark, Found, HeldAddresses, InPlace, NodeState,
-    StateReply,
+    ComponentState, DriftKind, DueMark, Found, HeldAddresses, InPlace, NodeState, StateReply,
+    TurnRecord,
 };
 use windlass_model::ids::{ComponentName, Digest};
 use windlass_model::release::{Questions, ReleaseMeta};
@@ -40,8 +40,8 @@ pub(super) fn parse(
         holder: fence.get(1).cloned().unwrap_or_default(),
         current,
         previous: answer.one("previous").map(word).transpose()?,
-        attempt: answer.all("attempt").next().map(attempt).transpose()?,
-        standing: answer.all("standing").next().map(attempt).transpose()?,
+        latest_turn: answer.all("attempt").next().map(turn_record).transpose()?,
+        standing: answer.all("standing").next().map(turn_record).transpose()?,
         drift: BTreeMap::new(),
         rolled_back: digests(answer, "rolled-back")?,
         failed: digests(answer, "failed")?,
@@ -194,11 +194,11 @@ fn unpack(packed: &[u8], max_mib: u64) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
-fn attempt(values: &[String]) -> Result<Attempt, String> {
+fn turn_record(values: &[String]) -> Result<TurnRecord, String> {
     let [token, fence, base, target, phase, reason] = values else {
         return Err(format!("a line `attempt` is malformed: {values:?}"));
     };
-    Ok(Attempt {
+    Ok(TurnRecord {
         token: token.clone(),
         fence: number(fence)?,
         base: (base != "-").then(|| word(base)).transpose()?,

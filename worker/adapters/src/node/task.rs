@@ -21,7 +21,7 @@ pub struct TaskCall<'a> {
     pub node: &'a NodeName,
     /// The confirmed release that the task was read from.
     pub release: Digest,
-    /// The token of a staged attempt whose roll has ended, which the node cannot know.
+    /// The token of a staged turn whose roll has ended, which the node cannot know.
     pub abandoned: Option<&'a str>,
     pub task: &'a ReleaseTask,
     pub arguments: Vec<(String, String)>,

@@ -1,7 +1,7 @@
 //! Finds in the history the roll that a rollback would take back. The nodes have the last word;
 //! this is what a person is shown before.
 
-use windlass_engine::observed::{AttemptPhase, NodeState};
+use windlass_engine::observed::{NodeState, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_model::codes::git::BRANCH_MISSING;
 use windlass_model::ids::{ClusterName, NodeName};
@@ -46,8 +46,8 @@ impl LatestRoll {
     /// Whether the node is amid a turn that began from what this roll left: that of a later roll,
     /// which has no report here.
     pub fn is_overlaid(&self, state: &NodeState) -> bool {
-        use AttemptPhase::{Activated, Activating, RollingBack, Stuck};
-        let Some((turn, current)) = state.attempt.as_ref().zip(state.current.as_ref()) else {
+        use TurnRecordPhase::{Activated, Activating, RollingBack, Stuck};
+        let Some((turn, current)) = state.latest_turn.as_ref().zip(state.current.as_ref()) else {
             return false;
         };
         !matches!(self.report.outcome, Outcome::Stuck { .. })

@@ -148,7 +148,7 @@ impl CertCommands<'_> {
         let seen = if probe {
             let prober = NetProber::of_worker(self.config.ca_file.as_deref(), &self.config.state)
                 .or_else(|_| NetProber::of_worker(None, &self.config.state))?;
-            certificates::survey(&prober, places(&self.desired.model)).await
+            certificates::probe_endpoints(&prober, places(&self.desired.model)).await
         } else {
             Default::default()
         };

@@ -81,7 +81,7 @@ enum Move {
     Begin,
     /// An interrupted command may have left its roll under way.
     AwaitEarlierRoll,
-    Survey {
+    Inspect {
         was_pushed: bool,
     },
     Copy {
@@ -142,7 +142,7 @@ impl FailoverStep {
             State::Moving(batch, step) => match step {
                 Move::Begin => FailoverEffect::IsPushed,
                 Move::AwaitEarlierRoll | Move::Push => FailoverEffect::Push,
-                Move::Survey { .. } | Move::Verify | Move::VerifyRetry => {
+                Move::Inspect { .. } | Move::Verify | Move::VerifyRetry => {
                     FailoverEffect::IsLocal(batch)
                 }
                 Move::Copy { .. } => FailoverEffect::CopyUploads(batch),
@@ -202,14 +202,14 @@ impl Move {
     fn next(self, answer: bool) -> Result<Option<Self>, FailoverFailure> {
         Ok(match (self, answer) {
             (Self::Begin, true) => Some(Self::AwaitEarlierRoll),
-            (Self::Begin, false) => Some(Self::Survey { was_pushed: false }),
-            (Self::AwaitEarlierRoll, _) => Some(Self::Survey { was_pushed: true }),
-            (Self::Survey { was_pushed }, true) => Some(Self::Copy { was_pushed }),
+            (Self::Begin, false) => Some(Self::Inspect { was_pushed: false }),
+            (Self::AwaitEarlierRoll, _) => Some(Self::Inspect { was_pushed: true }),
+            (Self::Inspect { was_pushed }, true) => Some(Self::Copy { was_pushed }),
             (Self::Copy { was_pushed: false }, _) => Some(Self::Push),
             (Self::Copy { was_pushed: true }, _) | (Self::Push, true) => Some(Self::Verify),
             (Self::Verify, true) => Some(Self::Retry),
             (Self::Retry, true) => Some(Self::VerifyRetry),
-            (Self::Survey { .. } | Self::Verify | Self::VerifyRetry, false) => None,
+            (Self::Inspect { .. } | Self::Verify | Self::VerifyRetry, false) => None,
             (Self::Push | Self::Retry, false) => return Err(FailoverFailure::NotLive),
             (Self::VerifyRetry, true) => return Err(FailoverFailure::StillLocal),
         })

@@ -164,7 +164,7 @@ pub fn state(current: Option<&Release>) -> NodeState {
         holder: "worker".to_owned(),
         current: current.map(|release| release.meta.clone()),
         previous: None,
-        attempt: None,
+        latest_turn: None,
         drift: BTreeMap::new(),
         standing: None,
         addresses: HeldAddresses::default(),

@@ -10,7 +10,7 @@ use windlass_model::model::Unreachable;
 
 use super::input::Input;
 use super::{departing_nodes, held_addresses, renaming};
-use crate::observed::{Attempt, AttemptPhase, NodeObservation, NodeState};
+use crate::observed::{NodeObservation, NodeState, TurnRecord, TurnRecordPhase};
 
 /// By how many seconds the clocks of worker and node may differ. Time services keep to
 /// milliseconds.
@@ -129,16 +129,16 @@ fn usable(input: &Input<'_>) -> Vec<Finding> {
 
 /// Whether the node's files are neither those of its last release nor those of the next.
 pub(super) fn is_amid_a_turn(state: &NodeState) -> bool {
-    state.attempt.as_ref().is_some_and(in_the_way)
+    state.latest_turn.as_ref().is_some_and(in_the_way)
 }
 
-fn in_the_way(attempt: &Attempt) -> bool {
-    match attempt.phase {
-        AttemptPhase::Activating
-        | AttemptPhase::Activated
-        | AttemptPhase::RollingBack
-        | AttemptPhase::Stuck => true,
-        AttemptPhase::Staged | AttemptPhase::Confirmed | AttemptPhase::RolledBack => false,
+fn in_the_way(turn: &TurnRecord) -> bool {
+    match turn.phase {
+        TurnRecordPhase::Activating
+        | TurnRecordPhase::Activated
+        | TurnRecordPhase::RollingBack
+        | TurnRecordPhase::Stuck => true,
+        TurnRecordPhase::Staged | TurnRecordPhase::Confirmed | TurnRecordPhase::RolledBack => false,
     }
 }
 
@@ -156,8 +156,8 @@ pub(super) fn node(input: &Input<'_>, node: &NodeName, state: &NodeState) -> Fin
         findings.push(Finding::error(codes::FOREIGN, message).on(node).hint(hint));
     }
     findings.extend(departing_nodes::taken_for_another(input, node, state));
-    if let Some(attempt) = &state.attempt {
-        findings.extend(unfinished(node, state, attempt));
+    if let Some(turn) = &state.latest_turn {
+        findings.extend(unfinished(node, state, turn));
     }
     let expected = input.outline.addresses.get(node).into_iter().flatten();
     findings
@@ -166,13 +166,13 @@ pub(super) fn node(input: &Input<'_>, node: &NodeName, state: &NodeState) -> Fin
     findings
 }
 
-fn unfinished(node: &NodeName, state: &NodeState, attempt: &Attempt) -> Option<Finding> {
-    if attempt.phase == AttemptPhase::Stuck {
-        let message = format!("{node} is stuck: {}", attempt.reason);
+fn unfinished(node: &NodeName, state: &NodeState, turn: &TurnRecord) -> Option<Finding> {
+    if turn.phase == TurnRecordPhase::Stuck {
+        let message = format!("{node} is stuck: {}", turn.reason);
         let hint = format!("fix the cause on the node, then run `windlass rollback {node}`");
         return Some(Finding::error(codes::STUCK, message).on(node).hint(hint));
     }
-    in_the_way(attempt).then(|| {
+    in_the_way(turn).then(|| {
         let holder = Claim::parse(&state.holder).map(|claim| claim.worker);
         let holder = holder.as_ref().unwrap_or(&state.holder);
         let message = format!("{node} is in the middle of a roll of {holder}");

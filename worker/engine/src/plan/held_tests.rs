@@ -8,7 +8,7 @@ use windlass_model::yaml::At;
 
 use super::fixtures::{PlanFixture, bundle, component, gate, node, release, state};
 use super::quarantine::settled_by;
-use crate::observed::{Attempt, AttemptPhase};
+use crate::observed::{TurnRecord, TurnRecordPhase};
 
 const NODES: [&str; 2] = ["a", "b"];
 
@@ -79,15 +79,15 @@ fn failed() -> PlanFixture {
     for name in NODES {
         let state = world.state(name);
         state.failed = vec![Digest::of(b"another"), combination];
-        state.attempt = attempt(5, AttemptPhase::RolledBack);
+        state.latest_turn = turn_record(5, TurnRecordPhase::RolledBack);
         state.fence = 5000;
     }
-    world.state("b").attempt.as_mut().unwrap().reason = "up: b: 503".into();
+    world.state("b").latest_turn.as_mut().unwrap().reason = "up: b: 503".into();
     world
 }
 
-fn attempt(generation: u64, phase: AttemptPhase) -> Option<Attempt> {
-    Some(Attempt {
+fn turn_record(generation: u64, phase: TurnRecordPhase) -> Option<TurnRecord> {
+    Some(TurnRecord {
         token: "t".into(),
         fence: generation * 1000,
         base: None,
@@ -116,7 +116,7 @@ fn what_went_back_is_held_with_its_reason() {
     let own = "the same release was rolled back: a: reload x: exit status 1";
     assert_eq!(held_for(&world), own);
     // Another one was cancelled since.
-    let latest = world.state("a").attempt.as_mut().unwrap();
+    let latest = world.state("a").latest_turn.as_mut().unwrap();
     latest.reason = "cancelled: someone stopped the roll".into();
     assert_eq!(held_for(&world), "the same release was rolled back before");
     world.retry = true;
@@ -131,7 +131,7 @@ fn releases_that_went_back_under_an_earlier_version_hold_nothing() {
     let mut world = world();
     let target = world.bundle.releases[&node("a")].meta.digest;
     world.state("a").rolled_back.push(target);
-    world.state("a").attempt = attempt(5, AttemptPhase::RolledBack);
+    world.state("a").latest_turn = turn_record(5, TurnRecordPhase::RolledBack);
     assert_eq!(held(&world), None);
     // The worker knows that it was this very commit.
     world.quarantined.insert(world.bundle.digest);
@@ -140,28 +140,28 @@ fn releases_that_went_back_under_an_earlier_version_hold_nothing() {
 
 #[test]
 fn a_failure_counts_until_another_combination_is_settled() {
-    use AttemptPhase::{Confirmed, RolledBack, Staged};
+    use TurnRecordPhase::{Confirmed, RolledBack, Staged};
     // One node was changed since, by a roll that ended well.
     let mut later = failed();
-    later.state("a").attempt = attempt(6, Confirmed);
+    later.state("a").latest_turn = turn_record(6, Confirmed);
     assert_eq!(held(&later), None);
     // Then a release was staged there, and never rolled.
-    later.state("a").standing = attempt(6, Confirmed);
-    later.state("a").attempt = attempt(7, Staged);
+    later.state("a").standing = turn_record(6, Confirmed);
+    later.state("a").latest_turn = turn_record(7, Staged);
     assert_eq!(held(&later), None);
 
     // That roll went back on the other node, or never came to it.
     for phase in [RolledBack, Staged] {
         let mut half = failed();
-        half.state("a").attempt = attempt(6, Confirmed);
-        half.state("b").attempt = attempt(6, phase);
+        half.state("a").latest_turn = turn_record(6, Confirmed);
+        half.state("b").latest_turn = turn_record(6, phase);
         assert!(held(&half).is_some(), "{phase:?}");
     }
 
     // The roll before it ended well on a node that it never came to.
     let mut first = failed();
     first.state("a").failed.clear();
-    first.state("a").attempt = attempt(4, Confirmed);
+    first.state("a").latest_turn = turn_record(4, Confirmed);
     assert!(held(&first).is_some());
 }
 
@@ -181,7 +181,7 @@ fn the_nodes_are_told_that_they_are_settled_once() {
     assert_eq!(held(&reverted), None, "the revert of the revert");
     // It fails again.
     for name in NODES {
-        reverted.state(name).attempt = attempt(7, AttemptPhase::RolledBack);
+        reverted.state(name).latest_turn = turn_record(7, TurnRecordPhase::RolledBack);
     }
     assert!(held(&reverted).is_some());
 }

@@ -79,7 +79,7 @@ fn between_rolls_it_waits_on_a_node_that_is_behind() {
         let (mut observed, mut fences) = (Observed::default(), BTreeMap::new());
         for (name, version) in NAMES.into_iter().zip(held) {
             let mut state = Box::new(state(Some(&with(name, version))));
-            (state.attempt, state.standing) = (None, None);
+            (state.latest_turn, state.standing) = (None, None);
             let marks = &mut state.components.entry(job.clone()).or_default().due;
             marks.extend((name == "c").then_some(DueMark::Once));
             let seen = NodeObservation::State(state);

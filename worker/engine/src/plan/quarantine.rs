@@ -21,7 +21,7 @@ use windlass_model::reason::RollbackReason;
 
 use super::context::PlanningContext;
 use super::input::Input;
-use crate::observed::{Attempt, AttemptPhase, NodeObservation, NodeState, Observed};
+use crate::observed::{NodeObservation, NodeState, Observed, TurnRecord, TurnRecordPhase};
 
 /// How an operator starts a retry. `preview` replaces it by the command for a comment.
 pub const RETRIED: &str = "run `windlass retry CLUSTER`, or `windlass roll --retry` by hand";
@@ -114,17 +114,17 @@ pub(super) fn settles(observed: &Observed) -> bool {
 /// The latest generation of rolls that ended well: all its nodes are confirmed, or marked as
 /// settled.
 fn settled(observed: &Observed) -> u64 {
-    let attempts = || {
+    let turns = || {
         let states = observed.states();
-        states.flat_map(|state| state.attempt.iter().chain(&state.standing))
+        states.flat_map(|state| state.latest_turn.iter().chain(&state.standing))
     };
-    let is_confirmed = |attempt: &&Attempt| attempt.phase == AttemptPhase::Confirmed;
+    let is_confirmed = |turn: &&TurnRecord| turn.phase == TurnRecordPhase::Confirmed;
     let ended_well = |of: u64| {
-        let mut others = attempts().filter(|other| generation(other.fence) == of);
+        let mut others = turns().filter(|other| generation(other.fence) == of);
         others.all(|other| is_confirmed(&other))
     };
-    let confirmed = attempts().filter(is_confirmed);
-    let confirmed = confirmed.map(|attempt| generation(attempt.fence));
+    let confirmed = turns().filter(is_confirmed);
+    let confirmed = confirmed.map(|turn| generation(turn.fence));
     let marked = observed.states();
     let marked = marked.filter(|state| state.holder.ends_with(SETTLED));
     let marked = marked.map(|state| generation(state.fence));
@@ -133,30 +133,30 @@ fn settled(observed: &Observed) -> u64 {
 }
 
 /// Whether the failures on this node are newer than the latest settled generation. Nodes do not
-/// store when they failed, but it was no later than the latest attempt that changed something, and
+/// store when they failed, but it was no later than the latest turn that changed something, and
 /// earlier if that one was confirmed.
 fn counts(state: &NodeState, settled: u64) -> bool {
-    let Some(latest) = state.standing.as_ref().or(state.attempt.as_ref()) else {
+    let Some(latest) = state.standing.as_ref().or(state.latest_turn.as_ref()) else {
         return true;
     };
     let latest_is = generation(latest.fence);
-    if latest.phase == AttemptPhase::Confirmed {
+    if latest.phase == TurnRecordPhase::Confirmed {
         settled < latest_is
     } else {
         settled <= latest_is
     }
 }
 
-/// What failed and where, if a node's latest attempt still has it.
+/// What failed and where, if a node's latest turn still has it.
 fn why(observed: &Observed, combination: Digest) -> Option<String> {
     let reasons = observed.nodes.iter().filter_map(|(node, seen)| {
         let NodeObservation::State(state) = seen else {
             return None;
         };
-        let attempt = state.attempt.as_ref()?;
+        let turn = state.latest_turn.as_ref()?;
         let is_of_it =
-            state.failed.last() == Some(&combination) && attempt.phase == AttemptPhase::RolledBack;
-        let reason = RollbackReason::parse(&attempt.reason, observed.nodes.keys());
+            state.failed.last() == Some(&combination) && turn.phase == TurnRecordPhase::RolledBack;
+        let reason = RollbackReason::parse(&turn.reason, observed.nodes.keys());
         (is_of_it && !matches!(reason, RollbackReason::Cancelled(_))).then_some((node, reason))
     });
     // A node that went back because of another one names that one.

@@ -10,13 +10,13 @@ use windlass_model::fence::generation;
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::NodeName;
 
-use crate::observed::{Attempt, AttemptPhase, NodeObservation, Observed};
+use crate::observed::{NodeObservation, Observed, TurnRecord, TurnRecordPhase};
 
 /// The turns of the given nodes; if none are given, those of the latest roll.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TakingBack {
     /// The turns to take back, in this order.
-    pub turns: Vec<(NodeName, Attempt)>,
+    pub turns: Vec<(NodeName, TurnRecord)>,
     /// Nodes that went back already.
     pub back: Vec<NodeName>,
 }
@@ -30,21 +30,21 @@ pub fn taken_back(
 ) -> Result<TakingBack, Findings> {
     let asked = |node: &&NodeName| wanted.is_empty() || wanted.contains(*node);
     let nodes: Vec<&NodeName> = order.iter().filter(asked).collect();
-    let mut attempts: Vec<(&NodeName, &Attempt)> = nodes
+    let mut turns: Vec<(&NodeName, &TurnRecord)> = nodes
         .iter()
-        .filter_map(|node| Some((*node, attempt(observed, node)?)))
+        .filter_map(|node| Some((*node, changing_turn(observed, node)?)))
         .collect();
     if wanted.is_empty() {
-        let latest = attempts.iter().map(|(_, attempt)| roll(attempt)).max();
-        attempts.retain(|(_, attempt)| Some(roll(attempt)) == latest);
+        let latest = turns.iter().map(|(_, turn)| roll(turn)).max();
+        turns.retain(|(_, turn)| Some(roll(turn)) == latest);
     }
-    let (standing, back): (Vec<_>, Vec<_>) = attempts
+    let (standing, back): (Vec<_>, Vec<_>) = turns
         .into_iter()
-        .partition(|(_, attempt)| attempt.phase != AttemptPhase::RolledBack);
+        .partition(|(_, turn)| turn.phase != TurnRecordPhase::RolledBack);
     let taking = TakingBack {
         turns: standing
             .into_iter()
-            .map(|(node, attempt)| (node.clone(), attempt.clone()))
+            .map(|(node, turn)| (node.clone(), turn.clone()))
             .collect(),
         back: back.into_iter().map(|(node, _)| node.clone()).collect(),
     };
@@ -75,7 +75,7 @@ pub fn taken_back_by_majority(
                 Some(NodeObservation::Unreachable(_))
             )
         });
-        let has_latest = |(node, _): &(NodeName, Attempt)| {
+        let has_latest = |(node, _): &(NodeName, TurnRecord)| {
             let current = observed.state(node).and_then(|it| it.current.as_ref());
             current.is_some_and(|release| release.commit == latest)
         };
@@ -87,24 +87,28 @@ pub fn taken_back_by_majority(
     })
 }
 
-/// The latest attempt that changed something; one that was only staged did not.
-fn attempt<'o>(observed: &'o Observed, node: &NodeName) -> Option<&'o Attempt> {
+/// The latest turn that changed something; one that was only staged did not.
+fn changing_turn<'o>(observed: &'o Observed, node: &NodeName) -> Option<&'o TurnRecord> {
     let NodeObservation::State(state) = observed.nodes.get(node)? else {
         return None;
     };
-    let attempt = state.standing.as_ref().or(state.attempt.as_ref());
-    attempt.filter(|attempt| attempt.phase != AttemptPhase::Staged)
+    let turn = state.standing.as_ref().or(state.latest_turn.as_ref());
+    turn.filter(|turn| turn.phase != TurnRecordPhase::Staged)
 }
 
 /// All fences of a roll are of one generation; before there were generations a roll had one fence.
-fn roll(attempt: &Attempt) -> (u64, u64) {
-    match generation(attempt.fence) {
-        0 => (0, attempt.fence),
+fn roll(turn: &TurnRecord) -> (u64, u64) {
+    match generation(turn.fence) {
+        0 => (0, turn.fence),
         generation => (generation, 0),
     }
 }
 
-fn silent(observed: &Observed, node: &NodeName, others: &[(NodeName, Attempt)]) -> Option<Finding> {
+fn silent(
+    observed: &Observed,
+    node: &NodeName,
+    others: &[(NodeName, TurnRecord)],
+) -> Option<Finding> {
     let (code, why) = match observed.nodes.get(node) {
         Some(NodeObservation::State(_)) => return None,
         Some(NodeObservation::Unreachable(why)) => (UNREACHABLE, why.as_str()),
@@ -134,15 +138,15 @@ mod tests {
 
     const FIRST: u64 = 1;
 
-    fn at(roll: u64, phase: AttemptPhase) -> NodeObservation {
+    fn at(roll: u64, phase: TurnRecordPhase) -> NodeObservation {
         let mut fence = FIRST;
         for _ in 0..roll {
             fence = next_generation(fence);
         }
         let mut state = state(None);
-        state.attempt = Some(Attempt {
+        state.latest_turn = Some(TurnRecord {
             token: format!("token-{roll}"),
-            fence: fence + u64::from(phase == AttemptPhase::Activated),
+            fence: fence + u64::from(phase == TurnRecordPhase::Activated),
             base: None,
             target: Digest::of(b"x"),
             phase,
@@ -183,7 +187,7 @@ mod tests {
 
     #[test]
     fn the_latest_roll_goes_back_in_the_given_order_and_no_older_one() {
-        use AttemptPhase::{Activated, Confirmed, RolledBack, Staged, Stuck};
+        use TurnRecordPhase::{Activated, Confirmed, RolledBack, Staged, Stuck};
         let nodes = [
             ("c", at(7, Confirmed)),
             ("b", at(6, Confirmed)),
@@ -208,7 +212,7 @@ mod tests {
         if let (NodeObservation::State(state), NodeObservation::State(before)) =
             (&mut refused, at(7, Confirmed))
         {
-            state.standing = before.attempt;
+            state.standing = before.latest_turn;
         }
         let nodes = [("c", refused), ("b", at(7, Confirmed))];
         assert_eq!(taken(&nodes, &[]).unwrap(), ["c", "b"]);
@@ -220,7 +224,7 @@ mod tests {
     #[test]
     fn a_node_that_does_not_answer_is_told_and_nothing_is_taken_back() {
         let nodes = [
-            ("c", at(7, AttemptPhase::Confirmed)),
+            ("c", at(7, TurnRecordPhase::Confirmed)),
             ("b", down()),
             ("a", NodeObservation::Refused("another host key".to_owned())),
         ];

@@ -14,7 +14,7 @@ use windlass_model::yaml::At;
 
 use super::fixtures::{PlanFixture, bundle, cluster, component, gate, node, path, release, state};
 use super::*;
-use crate::observed::{Attempt, AttemptPhase, DriftKind, NodeObservation};
+use crate::observed::{DriftKind, NodeObservation, TurnRecord, TurnRecordPhase};
 
 const CFG: &str = "/etc/haproxy/haproxy.cfg";
 const MAP: &str = "/etc/haproxy/hosts.map";
@@ -200,12 +200,12 @@ fn quorum_counts_nodes_that_are_up_and_not_half_way() {
         .quorum
         .insert("edge".parse().unwrap(), At::nowhere(2));
     assert_eq!(codes_of(&world.plan()), []);
-    world.state("b").attempt = Some(Attempt {
+    world.state("b").latest_turn = Some(TurnRecord {
         token: "t".into(),
         fence: 6,
         base: None,
         target: Digest::of(b"x"),
-        phase: AttemptPhase::Stuck,
+        phase: TurnRecordPhase::Stuck,
         reason: "reload failed".into(),
     });
     assert_eq!(codes_of(&world.plan()), [codes::QUORUM, codes::STUCK]);
@@ -217,14 +217,14 @@ fn quorum_counts_nodes_that_are_up_and_not_half_way() {
 }
 
 #[test]
-fn another_workers_attempt_is_left_alone() {
+fn another_workers_turn_is_left_alone() {
     for phase in [
-        AttemptPhase::Activating,
-        AttemptPhase::Activated,
-        AttemptPhase::RollingBack,
+        TurnRecordPhase::Activating,
+        TurnRecordPhase::Activated,
+        TurnRecordPhase::RollingBack,
     ] {
         let mut world = world();
-        world.state("a").attempt = Some(Attempt {
+        world.state("a").latest_turn = Some(TurnRecord {
             token: "t".into(),
             fence: 6,
             base: None,

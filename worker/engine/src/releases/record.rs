@@ -1,5 +1,5 @@
 //! The record that the nodes keep of the applications' releases. It is written before each roll, so
-//! the nodes' own attempts tell the result even if the worker dies.
+//! the nodes' own turn records tell the result even if the worker dies.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,7 +9,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::reason::{NotYet, RollbackReason, StuckReason};
 
 use super::blame;
-use super::event::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
+use super::event::{JournalEntry, RollEvent, TurnAction, TurnRecordStatus};
 use super::next::{forward, must_go_back};
 use super::outage::RollOutage;
 use super::state::{Doubt, IllegalEvent, NodeRoll, RollState, TurnPhase};
@@ -46,11 +46,11 @@ impl RollState {
                 let message = "the roll's history exceeds the queue's message size; roll it with `windlass roll`, or push it in smaller steps";
                 self.fail_current(plan, "hand-over", "the message's size", message);
             }
-            RollEvent::Surveyed { failing, refused } => {
-                if self.survey(plan).is_none() {
+            RollEvent::Prechecked { failing, refused } => {
+                if self.precheck(plan).is_none() {
                     return Err(illegal(event, "no gates were due to be probed"));
                 }
-                self.surveyed(failing);
+                self.record_precheck(failing);
                 self.refused.extend(refused.clone());
             }
             RollEvent::Resumed => self.resume(entry.at),
@@ -318,8 +318,8 @@ impl RollState {
         });
     }
 
-    fn learned(&mut self, plan: &Plan, name: &NodeName, fate: &AttemptStatus, at: Timestamp) {
-        if *fate == AttemptStatus::Busy {
+    fn learned(&mut self, plan: &Plan, name: &NodeName, fate: &TurnRecordStatus, at: Timestamp) {
+        if *fate == TurnRecordStatus::Busy {
             self.progress_at = at;
             return self.change(name, |node| {
                 if let Some(doubt) = &mut node.doubt {
@@ -333,16 +333,16 @@ impl RollState {
             }
         });
         match fate {
-            AttemptStatus::Untouched => self.untouched(name),
-            AttemptStatus::Activated => self.change(name, |node| {
+            TurnRecordStatus::Untouched => self.untouched(name),
+            TurnRecordStatus::Activated => self.change(name, |node| {
                 node.phase = node.phase.max(TurnPhase::Active);
             }),
-            AttemptStatus::Confirmed => {
+            TurnRecordStatus::Confirmed => {
                 if !self.confirmed.contains(name) {
                     self.record_done(name, TurnAction::Confirm, at);
                 }
             }
-            AttemptStatus::WentBack { reason } => {
+            TurnRecordStatus::WentBack { reason } => {
                 self.change(name, |node| node.phase = TurnPhase::Back);
                 let cancelled = RollbackReason::is_cancelled(reason);
                 if cancelled && self.gives_way(plan) {
@@ -360,9 +360,9 @@ impl RollState {
                 };
                 self.failure.get_or_insert(failure);
             }
-            AttemptStatus::Stuck { message } => self.stuck(name, message),
-            AttemptStatus::Fenced { message } => self.fenced = Some(message.clone()),
-            AttemptStatus::Busy => {}
+            TurnRecordStatus::Stuck { message } => self.stuck(name, message),
+            TurnRecordStatus::Fenced { message } => self.fenced = Some(message.clone()),
+            TurnRecordStatus::Busy => {}
         }
     }
 
@@ -377,7 +377,7 @@ impl RollState {
     }
 
     /// The command was lost before it arrived, so it can be sent again. If the node was active
-    /// before and does not know the attempt, the roll fails.
+    /// before and does not know the turn, the roll fails.
     fn untouched(&mut self, name: &NodeName) {
         let forgot = self.place(name) >= TurnPhase::Active;
         if forgot {

@@ -42,7 +42,7 @@ pub enum TurnAction {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum RollEvent {
-    /// First of all. A token names each node's attempt, the holder the one who rolls.
+    /// First of all. A token names each node's turn, the holder the one who rolls.
     Opened {
         holder: String,
         tokens: BTreeMap<NodeName, String>,
@@ -90,7 +90,7 @@ pub enum RollEvent {
     /// The node was asked what is true, and told.
     Learned {
         node: NodeName,
-        fate: AttemptStatus,
+        fate: TurnRecordStatus,
     },
     /// The node was asked, and did not answer.
     NoAnswer {
@@ -122,7 +122,8 @@ pub enum RollEvent {
     Overgrown,
     /// The gates that the nodes had before were probed: while nothing was changed yet, and those that failed then once more
     /// after each wave.
-    Surveyed {
+    #[serde(rename = "surveyed")]
+    Prechecked {
         /** They do not count until they are found to hold. */
         failing: Vec<Failing>,
         /** Why nothing begins: the worker sees next to nothing. */
@@ -148,11 +149,11 @@ pub struct Failing {
     pub seen: String,
 }
 
-/// What a node says of this roll's attempt.
+/// What a node says of this roll's turn.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "fate", rename_all = "kebab-case")]
 #[serde(rename = "Fate")]
-pub enum AttemptStatus {
+pub enum TurnRecordStatus {
     /// Nothing live was touched (it may be drained).
     Untouched,
     /// It is still at it.
@@ -186,7 +187,7 @@ impl RollEvent {
             | Self::Newer { .. }
             | Self::Overdue
             | Self::Overgrown
-            | Self::Surveyed { .. }
+            | Self::Prechecked { .. }
             | Self::Resumed
             | Self::TakenOver { .. } => None,
             Self::Begun { node, .. }

@@ -7,7 +7,6 @@
 //! drained, two nodes out of rotation at once, and a lost answer taken for a yes or a no.
 
 mod apply;
-mod attempt_status;
 mod blame;
 pub mod edited_lines;
 mod event;
@@ -16,19 +15,20 @@ pub mod history;
 mod next;
 mod outage;
 mod outcome;
+mod precheck;
 mod state;
 mod step;
-mod survey;
+mod turn_record_status;
 mod turns;
 
 #[cfg(test)]
 mod tests;
 
-pub use attempt_status::attempt_status;
-pub use event::{AttemptStatus, Failing, JournalEntry, RollEvent, TurnAction};
+pub use event::{Failing, JournalEntry, RollEvent, TurnAction, TurnRecordStatus};
 pub use next::{next, repeated};
 pub use outage::{OutageJudge, RollOutage};
+pub use precheck::GatePrecheck;
 pub use state::{IllegalEvent, NodeRoll, RollState, TurnPhase};
 pub use step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds};
-pub use survey::Survey;
+pub use turn_record_status::turn_record_status;
 pub use turns::{Reached, TurnMessage};

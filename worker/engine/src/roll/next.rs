@@ -39,9 +39,9 @@ pub fn next(plan: &Plan, state: &RollState, now: Timestamp) -> Vec<RollStep> {
         .iter()
         .filter_map(|(name, node)| staging(state, name, node))
         .collect();
-    let survey = || state.survey(plan).map(RollStep::Survey);
+    let precheck = || state.precheck(plan).map(RollStep::Precheck);
     if !staging.is_empty() {
-        return staging.into_iter().chain(survey()).collect();
+        return staging.into_iter().chain(precheck()).collect();
     }
     let wave = state.wave(plan).and_then(|wave| plan.waves.get(wave));
     let Some(wave) = wave.filter(|_| state.refused.is_empty()) else {
@@ -50,8 +50,8 @@ pub fn next(plan: &Plan, state: &RollState, now: Timestamp) -> Vec<RollStep> {
     if seconds_left(plan, state, now) == 0 {
         return vec![RollStep::Record(RollEvent::Overdue)];
     }
-    if let Some(survey) = survey() {
-        return vec![survey];
+    if let Some(precheck) = precheck() {
+        return vec![precheck];
     }
     let steps = wave.iter().filter_map(|name| turn(plan, state, name, now));
     steps.collect()

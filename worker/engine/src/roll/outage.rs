@@ -9,7 +9,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::reason::{NotYet, RollbackReason};
 use windlass_model::release::ApplicationRoll;
 
-use super::event::{AttemptStatus, RollEvent, TurnAction};
+use super::event::{RollEvent, TurnAction, TurnRecordStatus};
 use super::state::RollState;
 use crate::plan::Plan;
 
@@ -50,7 +50,7 @@ impl RollOutage {
             },
             RollEvent::Learned { node, .. } => {
                 let reason = RollbackReason::Cancelled(&NotYet(&message).to_string()).to_string();
-                let fate = AttemptStatus::WentBack { reason };
+                let fate = TurnRecordStatus::WentBack { reason };
                 RollEvent::Learned { node, fate }
             }
             other => other,
@@ -105,7 +105,7 @@ impl<'a> OutageJudge<'a> {
             ),
             RollEvent::Learned {
                 node,
-                fate: AttemptStatus::WentBack { reason },
+                fate: TurnRecordStatus::WentBack { reason },
             } if !RollbackReason::is_cancelled(reason) => (node, true),
             _ => return None,
         };

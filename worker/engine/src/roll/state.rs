@@ -125,7 +125,7 @@ pub struct RollState {
     pub newer: Option<String>,
     pub(super) opened: bool,
     /// How many nodes were confirmed when their old gates were probed last.
-    pub(super) surveyed: Option<usize>,
+    pub(super) confirmed_at_precheck: Option<usize>,
     /// Labels of gates that failed before the roll, and have not held since.
     pub(super) excused: BTreeMap<NodeName, BTreeSet<String>>,
     /// The edges whose requests a soak could not count in full, with the reason.
@@ -153,7 +153,7 @@ impl RollState {
             cancelled: false,
             newer: None,
             opened: false,
-            surveyed: None,
+            confirmed_at_precheck: None,
             excused: BTreeMap::new(),
             uncounted: BTreeMap::new(),
             refused: Findings::default(),

@@ -5,11 +5,11 @@ use windlass_model::gate::Gate;
 use windlass_model::ids::NodeName;
 
 use super::event::{RollEvent, TurnAction};
-use super::survey::Survey;
+use super::precheck::GatePrecheck;
 use crate::outcome::Outcome;
 use crate::plan::{Timing, Turn};
 
-/// A node that boots needs about this long until it can report its attempt.
+/// A node that boots needs about this long until it can report its turn.
 const BOOT_SECONDS: u32 = 120;
 /// Beyond what the steps may take, for the connections between them.
 const SLACK_SECONDS: u32 = 60;
@@ -25,7 +25,7 @@ pub enum RollStep {
     Drain {
         node: NodeName,
     },
-    /// Arms the dead-man with `seconds`.
+    /// Arms the rollback timer with `seconds`.
     Activate {
         node: NodeName,
         seconds: u32,
@@ -48,8 +48,8 @@ pub enum RollStep {
     },
     Hold(Hold),
     /// Probes once, while the releases are staged.
-    Survey(Survey),
-    /// Asks the node for the status of its attempt, not before this time.
+    Precheck(GatePrecheck),
+    /// Asks the node for the status of its turn, not before this time.
     Ask {
         node: NodeName,
         not_before: Timestamp,
@@ -101,7 +101,7 @@ impl RollStep {
             | Self::Rollback { node, .. }
             | Self::Ask { node, .. } => Some(node),
             Self::Hold(hold) => Some(&hold.node),
-            Self::Survey(_) | Self::Record(_) | Self::Finish(_) => None,
+            Self::Precheck(_) | Self::Record(_) | Self::Finish(_) => None,
         }
     }
 
@@ -117,13 +117,15 @@ impl RollStep {
             Self::Confirm { .. } => TurnAction::Confirm,
             Self::Rollback { .. } => TurnAction::Rollback,
             Self::Hold(hold) => hold.act,
-            Self::Survey(_) | Self::Ask { .. } | Self::Record(_) | Self::Finish(_) => return None,
+            Self::Precheck(_) | Self::Ask { .. } | Self::Record(_) | Self::Finish(_) => {
+                return None;
+            }
         })
     }
 }
 
-/// For how long the dead-man is armed once the node was reached over a new connection: as long as
-/// the rest of its turn may take.
+/// For how long the rollback timer is armed once the node was reached over a new connection: as
+/// long as the rest of its turn may take.
 pub fn extend_seconds(turn: &Turn, timing: &Timing) -> u32 {
     let gates = turn.gates.iter();
     let hold = gates.clone().map(|gate| gate.hold).max().unwrap_or(0);
@@ -137,8 +139,9 @@ pub fn extend_seconds(turn: &Turn, timing: &Timing) -> u32 {
         + SLACK_SECONDS
 }
 
-/// How long a node's status may stay unknown before an operator must act: until its dead-man must
-/// have fired, and the node may have booted. Each action counts with at most `longest` seconds.
+/// How long a node's status may stay unknown before an operator must act: until its rollback timer
+/// must have fired, and the node may have booted. Each action counts with at most `longest`
+/// seconds.
 pub(super) fn turn_deadline(turn: &Turn, timing: &Timing, reached: bool, longest: u32) -> u32 {
     let commands = turn.forward.iter().chain(&turn.backward);
     let work = commands.map(|command| command.timeout.min(longest));

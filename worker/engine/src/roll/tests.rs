@@ -7,11 +7,11 @@ mod exhaustive;
 mod long_actions;
 mod message;
 mod node;
+mod precheck;
 mod random;
 mod resumed;
 mod soaked;
 mod start;
-mod surveyed;
 mod system;
 
 use jiff::{SignedDuration, Timestamp};
@@ -43,7 +43,7 @@ fn plan() -> Plan {
         ("c", state(Some(&part("c", "new")))),
     ];
     let mut plan = PlanFixture::new(bundle("new", parts.to_vec()), states).plan();
-    // `surveyed` tests what failed before the roll.
+    // `precheck` tests what failed before the roll.
     plan.known = KnownGates::default();
     plan
 }
@@ -354,8 +354,8 @@ fn a_node_that_heals_itself_after_a_lost_connection_fails_the_roll() {
         message,
     })
     .unwrap();
-    // The dead-man's reasons if no worker ever came back, and if the worker came back and then
-    // died.
+    // The rollback timer's reasons if no worker ever came back, and if the worker came back and
+    // then died.
     for (reason, condemned) in [
         ("the release was not confirmed in time", true),
         // As earlier agents stored it.
@@ -363,7 +363,7 @@ fn a_node_that_heals_itself_after_a_lost_connection_fails_the_roll() {
         ("cancelled: gone", false),
     ] {
         let mut roll = roll.clone();
-        let fate = AttemptStatus::WentBack {
+        let fate = TurnRecordStatus::WentBack {
             reason: reason.into(),
         };
         let node_a = a.clone();

@@ -72,7 +72,7 @@ impl RollState {
     /// Whether another worker can continue from here without asking the nodes.
     pub fn is_at_rest(&self, plan: &Plan) -> bool {
         let goes_on = !self.is_going_back() && !self.gives_way(plan);
-        if goes_on && self.survey(plan).is_some() {
+        if goes_on && self.precheck(plan).is_some() {
             return false;
         }
         self.nodes.iter().all(|(name, node)| {

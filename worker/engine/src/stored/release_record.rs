@@ -8,7 +8,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::reason::RollbackReason;
 use windlass_model::release::RolledFiles;
 
-use crate::observed::{AttemptPhase, NodeState, Observed};
+use crate::observed::{NodeState, Observed, TurnRecordPhase};
 use crate::releases::{NodeReleases, ReleaseRecord};
 
 pub const RECORD_NAME: &str = "windlass-releases";
@@ -30,10 +30,9 @@ pub fn node_releases(observed: &Observed, fences: &BTreeMap<NodeName, u64>) -> V
     let nodes = observed.nodes.keys().filter_map(|name| {
         let state = observed.state(name)?;
         let release = state.current.as_ref()?;
-        let mut attempts = state.attempt.iter().chain(&state.standing);
-        let rejected = attempts.find(|attempt| {
-            attempt.phase == AttemptPhase::RolledBack
-                && !RollbackReason::is_cancelled(&attempt.reason)
+        let mut turns = state.latest_turn.iter().chain(&state.standing);
+        let rejected = turns.find(|turn| {
+            turn.phase == TurnRecordPhase::RolledBack && !RollbackReason::is_cancelled(&turn.reason)
         });
         let fence = state.confirmed_fence().max(fences.get(name).copied());
         Some(NodeReleases {
@@ -41,7 +40,7 @@ pub fn node_releases(observed: &Observed, fences: &BTreeMap<NodeName, u64>) -> V
             release: release.digest,
             files: RolledFiles::of_release(release),
             generation: fence.map_or(0, generation),
-            rejected: rejected.map(|attempt| (generation(attempt.fence), attempt.target)),
+            rejected: rejected.map(|turn| (generation(turn.fence), turn.target)),
             record: stored_record(state).and_then(|bytes| serde_json::from_slice(bytes).ok()),
         })
     });

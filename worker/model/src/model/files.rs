@@ -25,7 +25,7 @@ pub(super) const IGNORED_FOLDERS: [&str; 5] = ["docs", "scripts", "hooks", "sche
 pub(super) const POINTER: &[u8] = b"version https://git-lfs.github.com/spec/v1\n";
 
 /// Reports what cannot be read, and what Windlass does not read.
-pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
+pub(super) fn check(snapshot: &Snapshot, findings: &mut Findings) {
     if let Some(limit) = &snapshot.over_limit {
         findings.push(
             Finding::error(
@@ -35,7 +35,7 @@ pub(super) fn survey(snapshot: &Snapshot, findings: &mut Findings) {
             .hint("keep only what describes the cluster in this repository"),
         );
     }
-    findings.extend(encrypted_secrets::survey(snapshot));
+    findings.extend(encrypted_secrets::check(snapshot));
     let mut reported_folder = None;
     let cluster = snapshot.file("cluster.yaml").unwrap_or_default();
     let cluster = String::from_utf8_lossy(cluster);
@@ -315,7 +315,7 @@ mod tests {
     fn codes(files: &[(&str, &str)]) -> Vec<String> {
         let mut findings = Findings::default();
         let snapshot = Snapshot::of_texts("c", files.iter().copied());
-        survey(&snapshot, &mut findings);
+        check(&snapshot, &mut findings);
         let findings = findings.iter();
         findings
             .map(|it| format!("{} {}", it.code, it.at.as_ref().unwrap().file))
@@ -356,7 +356,7 @@ mod tests {
         let mut findings = Findings::default();
         match cluster_elsewhere(&snapshot) {
             Some(finding) => findings.push(finding),
-            None => survey(&snapshot, &mut findings),
+            None => check(&snapshot, &mut findings),
         }
         assert!(findings.has_errors());
         findings.into_iter().filter_map(|it| it.hint).collect()

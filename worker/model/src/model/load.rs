@@ -48,7 +48,7 @@ pub fn load_cached(snapshot: &Snapshot, cache: &ModelCache) -> Loaded {
         };
     }
     let mut findings = PinExpansion::of(snapshot).unwrap_or_default().findings;
-    files::survey(snapshot, &mut findings);
+    files::check(snapshot, &mut findings);
     findings.extend(conflicts::unresolved(snapshot));
     let mut model = model(snapshot, cache, &mut findings);
     if let Some(model) = &mut model {
@@ -153,7 +153,7 @@ fn cluster(
     findings: &mut Findings,
 ) -> Option<Defined<Cluster>> {
     let Some(bytes) = snapshot.file(CLUSTER) else {
-        // `files::survey` has reported a link or an oversized file in its place.
+        // `files::check` has reported a link or an oversized file in its place.
         if !snapshot.entries.contains_key(CLUSTER) {
             findings.push(missing_cluster(snapshot));
         }

@@ -18,7 +18,7 @@ use crate::setup::login::Login;
 use crate::setup::placement::is_plain_volume;
 use crate::setup::yaml_edit;
 
-const SURVEY: &str = "if [ -x /usr/local/sbin/windlass-stacks ]; then /usr/local/sbin/windlass-stacks volumes; else echo '{}'; fi";
+const LIST_VOLUMES: &str = "if [ -x /usr/local/sbin/windlass-stacks ]; then /usr/local/sbin/windlass-stacks volumes; else echo '{}'; fi";
 const PIN: &str = "x-node";
 
 /// What a node reports of a local volume that its release uses.
@@ -54,7 +54,7 @@ pub(super) struct UploadPlan {
 impl UploadPlan {
     pub(super) fn read(session: &Checkout, change: &RepoChange, chosen: &[String]) -> Result<Self> {
         let (model, mut plan) = (change.model()?, Self::default());
-        let contents = survey(session, &model)?;
+        let contents = volume_contents(session, &model)?;
         for stack in model.stacks() {
             let declared =
                 yaml_edit::get(&change.text(&stack.file)?, &["volumes"]).unwrap_or_default();
@@ -103,13 +103,13 @@ pub(super) fn still_local<'v>(
     session: &Checkout,
     volumes: &'v [SharedVolume],
 ) -> Result<Vec<&'v SharedVolume>> {
-    let contents = survey(session, &*RepoChange::open(session)?.model()?)?;
+    let contents = volume_contents(session, &*RepoChange::open(session)?.model()?)?;
     let is_local = |volume: &&SharedVolume| contents.contains_key(&volume.to_string());
     Ok(volumes.iter().filter(is_local).collect())
 }
 
 /// By Docker's names.
-fn survey(session: &Checkout, model: &Model) -> Result<BTreeMap<String, VolumeContent>> {
+fn volume_contents(session: &Checkout, model: &Model) -> Result<BTreeMap<String, VolumeContent>> {
     let mut contents = BTreeMap::new();
     for (name, target) in SshTarget::all(model) {
         if model
@@ -117,7 +117,7 @@ fn survey(session: &Checkout, model: &Model) -> Result<BTreeMap<String, VolumeCo
             .get(&name)
             .is_some_and(|node| node.has_role("swarm"))
         {
-            let printed = Login::of_node(session, &target)?.as_root(SURVEY, &[]);
+            let printed = Login::of_node(session, &target)?.as_root(LIST_VOLUMES, &[]);
             let printed = printed.with_context(|| format!("cannot list the volumes of {name}, which must be up and run this commit's components"))?;
             contents.append(&mut serde_json::from_str(
                 printed.lines().last().unwrap_or_default(),

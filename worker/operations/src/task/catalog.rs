@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeReader as _;
 use windlass_engine::members::Machines;
-use windlass_engine::observed::{Attempt, AttemptPhase, UnusableRelease};
+use windlass_engine::observed::{TurnRecord, TurnRecordPhase, UnusableRelease};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::release::{ReleaseTask, TaskStage};
 use windlass_render::component::{argument_help, task_usage};
@@ -34,11 +34,11 @@ pub(super) struct TaskCatalog {
 impl TaskCatalog {
     pub(super) async fn read(nodes: &Nodes, machines: &Machines) -> Self {
         let states = join_all(machines.order.iter().map(|node| nodes.glance(node))).await;
-        let attempts = states
+        let turns = states
             .iter()
             .flatten()
-            .filter_map(|state| state.attempt.clone());
-        let attempts = Vec::from_iter(attempts);
+            .filter_map(|state| state.latest_turn.clone());
+        let turns = Vec::from_iter(turns);
         let mut catalog = Self::default();
         for (node, state) in machines.order.iter().zip(states) {
             let state = state.map_err(|error| error.to_string());
@@ -62,7 +62,7 @@ impl TaskCatalog {
                         node: node.clone(),
                         release: release.digest,
                         is_in_turn: state.is_changing(),
-                        abandoned: abandoned(state.attempt.as_ref(), &attempts),
+                        abandoned: abandoned(state.latest_turn.as_ref(), &turns),
                         task,
                     }));
                 }
@@ -111,11 +111,12 @@ impl TaskCatalog {
     }
 }
 
-/// The token of an attempt whose turn never comes, because its roll was rolled back on another node.
-fn abandoned(attempt: Option<&Attempt>, of_all_nodes: &[Attempt]) -> Option<String> {
-    let staged = attempt.filter(|attempt| attempt.phase == AttemptPhase::Staged)?;
-    let ends_it =
-        |other: &Attempt| other.phase == AttemptPhase::RolledBack && other.fence >= staged.fence;
+/// The token of a staged turn that never begins, because its roll was rolled back on another node.
+fn abandoned(turn: Option<&TurnRecord>, of_all_nodes: &[TurnRecord]) -> Option<String> {
+    let staged = turn.filter(|turn| turn.phase == TurnRecordPhase::Staged)?;
+    let ends_it = |other: &TurnRecord| {
+        other.phase == TurnRecordPhase::RolledBack && other.fence >= staged.fence
+    };
     of_all_nodes
         .iter()
         .any(ends_it)

@@ -1,4 +1,4 @@
-//! One thing that needs an operator. Health checks, rolls and the worker's surveys raise alerts;
+//! One thing that needs an operator. Health checks, rolls and the worker's monitors raise alerts;
 //! `windlass status`, the web UI, notifications and metrics show them.
 
 use std::cmp::Ordering;

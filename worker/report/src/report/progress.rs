@@ -2,7 +2,9 @@
 
 use windlass_engine::outcome::RollFailure;
 use windlass_engine::plan::Plan;
-use windlass_engine::roll::{AttemptStatus, Failing, RollEvent, RollState, TurnAction, TurnPhase};
+use windlass_engine::roll::{
+    Failing, RollEvent, RollState, TurnAction, TurnPhase, TurnRecordStatus,
+};
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::ids::NodeName;
 
@@ -28,7 +30,7 @@ pub fn finished<'a>(
             ..
         }
         | RollEvent::Learned {
-            fate: AttemptStatus::Confirmed,
+            fate: TurnRecordStatus::Confirmed,
             ..
         } => Text::from("runs ").join(Text::commit(&plan.commit, "")),
         RollEvent::Done {
@@ -36,7 +38,7 @@ pub fn finished<'a>(
             ..
         } => Text::from("has its previous files again"),
         RollEvent::Learned {
-            fate: AttemptStatus::WentBack { reason },
+            fate: TurnRecordStatus::WentBack { reason },
             ..
         } => Text::from("rolled back automatically: ").join(Text::told(reason)),
         RollEvent::Failed { .. } => failed_step(event)?,
@@ -50,7 +52,7 @@ pub fn finished<'a>(
         RollEvent::Fenced { message, .. } => {
             Text::from("was taken over by a newer roll: ").join(Text::told(message))
         }
-        RollEvent::Surveyed { failing, .. } if state.is_untouched() => {
+        RollEvent::Prechecked { failing, .. } if state.is_untouched() => {
             return failed_before(failing).map(|text| (None, text));
         }
         RollEvent::Overdue => return Some((None, "no node became healthy in time".into())),
@@ -195,7 +197,7 @@ pub fn describe(event: &RollEvent) -> Option<(&NodeName, String)> {
         RollEvent::GivenUp { .. } => "given up".to_owned(),
         RollEvent::Stuck { message, .. } => format!("STUCK: {message}"),
         RollEvent::Fenced { message, .. } => format!("taken over by a newer roll: {message}"),
-        RollEvent::Surveyed { failing, .. } => {
+        RollEvent::Prechecked { failing, .. } => {
             let first = failing.first()?;
             let words = format!(
                 "{} failed before the roll and does not count: {}",
@@ -248,13 +250,15 @@ fn failed(act: TurnAction) -> &'static str {
     }
 }
 
-fn learned(fate: &AttemptStatus) -> String {
+fn learned(fate: &TurnRecordStatus) -> String {
     match fate {
-        AttemptStatus::Untouched => "nothing was changed".to_owned(),
-        AttemptStatus::Busy => "it is still working".to_owned(),
-        AttemptStatus::Activated => "it is changed and waits to be confirmed".to_owned(),
-        AttemptStatus::Confirmed => "it runs the new release".to_owned(),
-        AttemptStatus::WentBack { reason } => format!("it rolled back: {reason}"),
-        AttemptStatus::Stuck { message } | AttemptStatus::Fenced { message } => message.clone(),
+        TurnRecordStatus::Untouched => "nothing was changed".to_owned(),
+        TurnRecordStatus::Busy => "it is still working".to_owned(),
+        TurnRecordStatus::Activated => "it is changed and waits to be confirmed".to_owned(),
+        TurnRecordStatus::Confirmed => "it runs the new release".to_owned(),
+        TurnRecordStatus::WentBack { reason } => format!("it rolled back: {reason}"),
+        TurnRecordStatus::Stuck { message } | TurnRecordStatus::Fenced { message } => {
+            message.clone()
+        }
     }
 }

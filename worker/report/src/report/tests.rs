@@ -9,7 +9,7 @@ use windlass_engine::plan::fixtures::{
     PlanFixture, bundle, component, gate, node, path, release, state,
 };
 use windlass_engine::plan::{Plan, Skipped};
-use windlass_engine::roll::{AttemptStatus, JournalEntry, RollEvent, RollState, TurnAction};
+use windlass_engine::roll::{JournalEntry, RollEvent, RollState, TurnAction, TurnRecordStatus};
 use windlass_model::codes::plan::LOCKED;
 use windlass_model::finding::{Finding, Location};
 use windlass_model::ids::{NodeName, NodePath};
@@ -402,7 +402,7 @@ fn steps_that_are_over_stay_and_what_is_waited_for_is_named() {
         message,
     });
     let reason = "the release was not confirmed in time".to_owned();
-    let fate = AttemptStatus::WentBack { reason };
+    let fate = TurnRecordStatus::WentBack { reason };
     note(RollEvent::Learned { node: vps1(), fate });
     insta::assert_snapshot!(lines.join("\n"));
     let (vps1, vps2) = (node("vps1"), node("vps2"));

@@ -19,7 +19,7 @@ mod view;
 
 pub use manager::{CertificateManager, DesiredCertificates, issued, rolled};
 pub use operations::{Imported, OperationError};
-pub use probe::{NodeCertificates, judged, seen_from_outside, survey};
+pub use probe::{NodeCertificates, judged, probe_endpoints, seen_from_outside};
 pub use renewal_reply::PutOff;
 pub use status_cache::{CertificateStatus, StatusCache};
 pub use text::{summary, table, whole};

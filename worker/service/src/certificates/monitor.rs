@@ -76,7 +76,7 @@ impl CertificateMonitor {
         }
         self.status_cache
             .put_failures(&self.manager.cluster, failures);
-        let seen = certificates::survey(&self.prober, places(&picture.model)).await;
+        let seen = certificates::probe_endpoints(&self.prober, places(&picture.model)).await;
         certificates::judged(&mut views, &seen, picture.alert_days(), now);
         let status = CertificateStatus {
             at: now,

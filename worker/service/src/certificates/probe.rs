@@ -26,7 +26,7 @@ const AT_ONCE: usize = 16;
 /// What each endpoint served, by certificate.
 pub type NodeCertificates = BTreeMap<Label, Vec<(TlsEndpoint, Result<SeenCertificate, String>)>>;
 
-pub async fn survey(prober: &NetProber, places: Vec<TlsEndpoint>) -> NodeCertificates {
+pub async fn probe_endpoints(prober: &NetProber, places: Vec<TlsEndpoint>) -> NodeCertificates {
     let permits = Arc::new(Semaphore::new(AT_ONCE));
     let mut probes = JoinSet::new();
     for (order, place) in places.into_iter().enumerate() {
@@ -67,7 +67,7 @@ pub async fn seen_from_outside(
     model: &Model,
     given: Option<&Path>,
 ) -> Vec<CertificateView> {
-    let seen = survey(prober, places(model)).await;
+    let seen = probe_endpoints(prober, places(model)).await;
     let now = Timestamp::now();
     let mut views = of_model(model, given, now);
     judged(&mut views, &seen, alert_days(model), now);

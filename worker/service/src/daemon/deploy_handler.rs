@@ -93,8 +93,8 @@ impl<F: Fleet> DeployHandler<F> {
     }
 
     pub(super) fn change_progress(&self, change: impl FnOnce(&mut DeployProgress)) {
-        let surveys = self.reconciler.roller.live.surveys();
-        surveys.change_progress(&self.reconciler.cluster, change);
+        let observations = self.reconciler.roller.live.observations();
+        observations.change_progress(&self.reconciler.cluster, change);
     }
 
     async fn run(&self, event: &Event) -> Result<EventResult, EventError> {

@@ -10,7 +10,7 @@ use windlass_report::health::{
     AlertTracker, Availability, HealthFacts, HealthGrid, HealthReport, HealthState, TrackedAlert,
 };
 
-use crate::roll::survey_details::HealthSnapshot;
+use crate::roll::observation_details::HealthSnapshot;
 
 /// For a fault that often ends unaided; five intervals where that is less.
 const LONGEST_PATIENCE: Duration = Duration::from_secs(60);

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 use windlass_adapters::node::{Nodes, SshTarget};
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_engine::members::{Standing, Wait};
-use windlass_engine::observed::{AttemptPhase, NodeState, Observed};
+use windlass_engine::observed::{NodeState, Observed, TurnRecordPhase};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::{NodeName, is_full_commit};
@@ -35,7 +35,9 @@ use crate::health::{HealthCheck, hand_changes, node_system, probe_visitors};
 use crate::members::Wanted;
 use crate::overview::pushed_keys;
 use crate::periodic::PeriodicTask;
-use crate::roll::cluster_survey::{CommitCredit, Lasting, NodeSurvey, SurveyCache, SurveyFault};
+use crate::roll::cluster_observation::{
+    CommitCredit, Lasting, ObservationCache, ObservedFault, ObservedNodes,
+};
 use crate::roll::{Probes, observe};
 
 /// Between two checks, unless `sweep` is shorter.
@@ -56,7 +58,7 @@ const TICK: Duration = Duration::from_millis(500);
 pub(super) struct HealthMonitor {
     deployer: Arc<DeployHandler<SshFleet>>,
     rolled: RolledCommit,
-    surveys: SurveyCache,
+    observations: ObservationCache,
     interval: Duration,
     querying: Arc<Mutex<()>>,
     history: HistoryDigest,
@@ -101,7 +103,7 @@ impl PeriodicTask for HealthMonitor {
         let rolling = reconciler.roller.live.trace(&reconciler.cluster);
         commits.extend(rolling.map(|trace| trace.commit.clone()));
         self.credit(commits).await;
-        let progress = self.surveys.progress(&reconciler.cluster);
+        let progress = self.observations.progress(&reconciler.cluster);
         if progress.began.is_some() {
             self.health.tracker.progressed(progress.advanced);
         }
@@ -157,7 +159,7 @@ impl HealthMonitor {
     ) -> Self {
         let (reconciler, interval) = (&deployer.reconciler, sweep.min(INTERVAL));
         Self {
-            surveys: reconciler.roller.live.surveys().clone(),
+            observations: reconciler.roller.live.observations().clone(),
             health: HealthHistory::new(&reconciler.cluster, &reconciler.roller.state, interval),
             deployer,
             rolled,
@@ -177,20 +179,21 @@ impl HealthMonitor {
     /// While this worker changes nodes, their answers say little.
     fn is_busy(&self) -> bool {
         let reconciler = &self.deployer.reconciler;
-        let survey = self.surveys.get(&reconciler.cluster);
-        survey.rollback.is_some() || reconciler.roller.live.trace(&reconciler.cluster).is_some()
+        let observation = self.observations.get(&reconciler.cluster);
+        observation.rollback.is_some()
+            || reconciler.roller.live.trace(&reconciler.cluster).is_some()
     }
 
     /// Each of several workers checks every node, also during another's roll. A check that waits
     /// for a dead node is slow without costing anything.
     fn shares_the_nodes(&self) -> bool {
         let reconciler = &self.deployer.reconciler;
-        let all_respond = |survey: Arc<NodeSurvey>| {
-            survey.facts.observed.states().count() == survey.facts.order.len()
+        let all_respond = |nodes: Arc<ObservedNodes>| {
+            nodes.facts.observed.states().count() == nodes.facts.order.len()
         };
         reconciler.sharing.is_shared()
             && self
-                .surveys
+                .observations
                 .get(&reconciler.cluster)
                 .nodes
                 .is_some_and(all_respond)
@@ -198,7 +201,7 @@ impl HealthMonitor {
 
     async fn credit(&self, mut commits: BTreeSet<String>) {
         let reconciler = &self.deployer.reconciler;
-        let known = self.surveys.get(&reconciler.cluster).credits;
+        let known = self.observations.get(&reconciler.cluster).credits;
         commits.retain(|commit| is_full_commit(commit) && !known.contains_key(commit));
         if commits.is_empty() {
             return;
@@ -214,9 +217,10 @@ impl HealthMonitor {
         for (commit, author, title) in found.await.unwrap_or_default() {
             credits.insert(commit, CommitCredit { author, title });
         }
-        self.surveys.change(&reconciler.cluster, |survey| {
-            Arc::make_mut(&mut survey.credits).extend(credits);
-        });
+        self.observations
+            .change(&reconciler.cluster, |observation| {
+                Arc::make_mut(&mut observation.credits).extend(credits);
+            });
     }
 
     /// Returns the delay until the next check; `None` without a result.
@@ -227,7 +231,7 @@ impl HealthMonitor {
             self.render().await;
         }
         let (defined, reconciler) = (self.defined.as_ref()?, &self.deployer.reconciler);
-        let before = self.surveys.get(&reconciler.cluster);
+        let before = self.observations.get(&reconciler.cluster);
         let systems = node_system::of_all(&defined.nodes, &observed, &before.systems).await;
         let check = HealthCheck {
             probes: Probes {
@@ -248,22 +252,22 @@ impl HealthMonitor {
         if let Some(members) = &before.members {
             add_failures(&mut facts.standings, &members.standings);
         }
-        let survey = self.survey(defined, &facts, at).await;
+        let nodes = self.observed_nodes(defined, &facts, at).await;
         if self.is_busy() {
             return None;
         }
         let is_unsure = facts.observed.states().any(NodeState::is_changing)
-            || survey.faults.values().any(|fault| !fault.is_sure());
+            || nodes.faults.values().any(|fault| !fault.is_sure());
         let applications = facts.applications(&before.applications);
         let snapshot = self.health.add(facts).await;
-        self.surveys.change(&reconciler.cluster, |all| {
-            all.nodes = Some(Arc::new(survey));
+        self.observations.change(&reconciler.cluster, |all| {
+            all.nodes = Some(Arc::new(nodes));
             all.systems = Arc::new(systems);
             all.applications = Arc::new(applications);
             all.health = Some(Arc::new(snapshot));
         });
         let tracker = &self.health.tracker;
-        let has_step = self.surveys.progress(&reconciler.cluster).has_step;
+        let has_step = self.observations.progress(&reconciler.cluster).has_step;
         Some(if has_step && tracker.is_only_converging() {
             // The end of the steps asks for a check.
             INTERVAL
@@ -284,8 +288,8 @@ impl HealthMonitor {
     /// runs nothing on the nodes.
     async fn probe_sites(&mut self) {
         let reconciler = &self.deployer.reconciler;
-        let survey = self.surveys.get(&reconciler.cluster);
-        let (Some(defined), Some(last)) = (&self.defined, survey.health) else {
+        let observation = self.observations.get(&reconciler.cluster);
+        let (Some(defined), Some(last)) = (&self.defined, observation.health) else {
             return;
         };
         let probes = Probes {
@@ -299,20 +303,21 @@ impl HealthMonitor {
                 .boxed()
                 .await;
         let snapshot = self.health.record(facts, Timestamp::now()).await;
-        self.surveys.change(&reconciler.cluster, |survey| {
-            survey.health = Some(Arc::new(snapshot))
-        });
+        self.observations
+            .change(&reconciler.cluster, |observation| {
+                observation.health = Some(Arc::new(snapshot))
+            });
     }
 
     /// Which commit the nodes run, and their drift.
-    async fn survey(
+    async fn observed_nodes(
         &self,
         defined: &Definitions,
         health: &HealthFacts,
         at: Timestamp,
-    ) -> NodeSurvey {
+    ) -> ObservedNodes {
         let (cluster, model) = (&self.deployer.reconciler.cluster, &defined.topology.model);
-        let (before, observed) = (self.surveys.get(cluster), &health.observed);
+        let (before, observed) = (self.observations.get(cluster), &health.observed);
         let drifted = observed.nodes.keys().filter_map(|node| {
             let state = observed
                 .state(node)
@@ -341,7 +346,7 @@ impl HealthMonitor {
             sites,
             ..ClusterFacts::default()
         };
-        NodeSurvey {
+        ObservedNodes {
             at,
             after: self.history.stored_last,
             model: Arc::clone(model),
@@ -394,9 +399,10 @@ impl HealthMonitor {
             let trusted = pushed_keys::added(&topology.model, newer.as_deref());
             let nodes = reconciler.roller.fleet.nodes(&trusted);
             let nodes = Arc::new(nodes.context("cannot set up ssh")?);
-            self.surveys.change(&reconciler.cluster, |survey| {
-                survey.logs = Some(Arc::<Nodes>::downgrade(&nodes));
-            });
+            self.observations
+                .change(&reconciler.cluster, |observation| {
+                    observation.logs = Some(Arc::<Nodes>::downgrade(&nodes));
+                });
             self.connections.send_replace(Arc::downgrade(&nodes));
             self.defined = Some(Definitions {
                 commit: commit.to_owned(),
@@ -442,7 +448,7 @@ impl HealthMonitor {
         });
         defined.site_gates = gates.collect_map();
         let ports = Arc::new(bundle.map(|own| own.ports.clone()).unwrap_or_default());
-        self.surveys
+        self.observations
             .change(&reconciler.cluster, |own| own.ports = ports);
     }
 }
@@ -462,17 +468,17 @@ fn add_failures(standings: &mut [Standing], of_task: &[Standing]) {
     }
 }
 
-fn faults(observed: &Observed, sites: &SiteHealth) -> Vec<SurveyFault> {
+fn faults(observed: &Observed, sites: &SiteHealth) -> Vec<ObservedFault> {
     let of_node = |node: &NodeName| {
         let Some(state) = observed.state(node) else {
-            return Some(SurveyFault::Away(node.clone()));
+            return Some(ObservedFault::Away(node.clone()));
         };
-        match state.attempt.as_ref().map(|attempt| attempt.phase) {
-            Some(AttemptPhase::Stuck) => Some(SurveyFault::Stuck(node.clone())),
-            _ => (!state.drift.is_empty()).then(|| SurveyFault::Drift(node.clone())),
+        match state.latest_turn.as_ref().map(|turn| turn.phase) {
+            Some(TurnRecordPhase::Stuck) => Some(ObservedFault::Stuck(node.clone())),
+            _ => (!state.drift.is_empty()).then(|| ObservedFault::Drift(node.clone())),
         }
     };
-    let sites = (!sites.down.is_empty()).then_some(SurveyFault::SitesDown);
+    let sites = (!sites.down.is_empty()).then_some(ObservedFault::SitesDown);
     observed
         .nodes
         .keys()

@@ -1,5 +1,5 @@
-//! What a survey needs of the history: which commit the nodes should hold, and when each changed. It
-//! follows the reports, so that none is read twice.
+//! What a health check needs of the history: which commit the nodes should hold, and when each
+//! changed. It follows the reports, so that none is read twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use windlass_report::report::times::moment;
 
 use crate::overview::latest::touched;
 use crate::overview::pushed_keys::is_planned_push;
-use crate::roll::cluster_survey::CommitCredit;
+use crate::roll::cluster_observation::CommitCredit;
 
 /// All that are kept.
 const MOST: u32 = 1000;

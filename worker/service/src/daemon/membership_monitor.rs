@@ -125,15 +125,15 @@ impl MembershipMonitor {
     /// For the health monitor, which cannot see on the nodes which steps failed.
     fn publish(&mut self, round: &Round) {
         let reconciler = &self.deployer.reconciler;
-        let surveys = reconciler.roller.live.surveys();
+        let observations = reconciler.roller.live.observations();
         let (cluster, now) = (&reconciler.cluster, Timestamp::now());
         match round.is_busy {
-            true => surveys.put_some_standings(cluster, &round.standings, now),
-            false => surveys.put_standings(cluster, &round.standings, now),
+            true => observations.put_some_standings(cluster, &round.standings, now),
+            false => observations.put_standings(cluster, &round.standings, now),
         }
         self.has_stepped |= round.changed;
         let is_over = !round.is_busy && std::mem::take(&mut self.has_stepped);
-        surveys.change_progress(cluster, |progress| {
+        observations.change_progress(cluster, |progress| {
             if progress.has_step && !round.changed && !progress.has_event {
                 progress.activity = None;
             }
@@ -148,8 +148,8 @@ impl MembershipMonitor {
     /// check. Never two in a row: the records may have to be written.
     fn pause_after_health_check(&mut self, now: Timestamp) -> Option<Duration> {
         let (calm_at, reconciler) = (self.calm_at.take()?, &self.deployer.reconciler);
-        let surveys = reconciler.roller.live.surveys();
-        let health = surveys.get(&reconciler.cluster).health?;
+        let observations = reconciler.roller.live.observations();
+        let health = observations.get(&reconciler.cluster).health?;
         let (checked, standings) = (health.facts.now.timestamp(), &health.facts.standings);
         let counts = (calm_at..now).contains(&checked) && are_healthy(standings);
         let left = Duration::try_from(LONGEST_INTERVAL - now.duration_since(checked)).ok()?;
@@ -159,8 +159,8 @@ impl MembershipMonitor {
     /// `None` unless the last membership check and a recent health check both found the members healthy.
     async fn fingerprint(&mut self, now: Timestamp) -> Option<String> {
         let reconciler = &self.deployer.reconciler;
-        let surveys = reconciler.roller.live.surveys();
-        let health = surveys.get(&reconciler.cluster).health?;
+        let observations = reconciler.roller.live.observations();
+        let health = observations.get(&reconciler.cluster).health?;
         let age = Duration::try_from(now.duration_since(health.facts.now.timestamp())).ok()?;
         let is_healthy = age < HEALTH_LASTS && are_healthy(&health.facts.standings);
         if self.calm.is_none() || !is_healthy || self.is_rolling() {

@@ -4,7 +4,7 @@
 pub mod app_follow;
 pub mod certificates;
 mod deploy_handler;
-mod dns_survey;
+mod dns_monitor;
 pub mod follow;
 pub mod forge_setup;
 pub mod health;
@@ -20,7 +20,7 @@ pub mod notifications;
 pub mod operator_requests;
 mod pull_requests;
 pub mod queue_admin;
-mod queue_survey;
+mod queue_monitor;
 mod queues;
 mod rolled_commit;
 mod rolling_tasks;

@@ -114,10 +114,10 @@ impl PeriodicTask for RolledCommitTask {
         commit.confirmed = ended.unwrap_or(commit.confirmed);
         let code = running_code(&reconciler.pipeline.source, live.as_ref()).await;
         self.live = live;
-        let surveys = reconciler.roller.live.surveys();
-        surveys.change(&reconciler.cluster, |survey| {
-            survey.code = Arc::new(code.unwrap_or_default());
-            survey.single_points.clone_from(&commit.single_points);
+        let observations = reconciler.roller.live.observations();
+        observations.change(&reconciler.cluster, |observation| {
+            observation.code = Arc::new(code.unwrap_or_default());
+            observation.single_points.clone_from(&commit.single_points);
         });
         self.sender.send_replace(Some(commit));
         Ok(INTERVAL)

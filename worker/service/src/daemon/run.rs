@@ -28,13 +28,13 @@ use super::app_follow::context::FollowContext;
 use super::app_follow::task::AppFollowTask;
 use super::certificates::start_renewals;
 use super::deploy_handler::{DeployHandler, DriftHandler};
-use super::dns_survey::DnsSurvey;
+use super::dns_monitor::DnsMonitor;
 use super::follow::task::ProgressTask;
 use super::health_monitor::HealthMonitor;
 use super::membership_monitor::MembershipMonitor;
 use super::mirror_upkeep::MirrorUpkeep;
 use super::operator_requests::DATABASE;
-use super::queue_survey::{BrokerSurvey, DeadEventSurvey};
+use super::queue_monitor::{BrokerMonitor, DeadEventMonitor};
 use super::rolled_commit::RolledCommitTask;
 use super::rolling_tasks::RollingTaskScheduler;
 use super::systemd::{notify, watchdog};
@@ -169,8 +169,8 @@ fn start_progress(
 }
 
 fn start_housekeeping(api: &Arc<Api>, driver: &mut PeriodicDriver) {
-    driver.spawn(None, BrokerSurvey(Arc::clone(api)));
-    driver.spawn(None, DeadEventSurvey::new(Arc::clone(api)));
+    driver.spawn(None, BrokerMonitor(Arc::clone(api)));
+    driver.spawn(None, DeadEventMonitor::new(Arc::clone(api)));
     tokio::spawn(watchdog(api.store.clone()));
 }
 
@@ -210,10 +210,13 @@ fn start_monitors(
     driver.spawn(name, traffic);
     // A worker that orders no certificates has no resolvers that are known to see public DNS.
     if config.acme.is_some() {
-        let (resolver, surveys) = (certificates::resolver(config), api.live.surveys().clone());
+        let (resolver, observations) = (
+            certificates::resolver(config),
+            api.live.observations().clone(),
+        );
         driver.spawn(
             name,
-            DnsSurvey::new(cluster.name.clone(), resolver, surveys),
+            DnsMonitor::new(cluster.name.clone(), resolver, observations),
         );
     }
     Ok(())
@@ -378,6 +381,6 @@ fn watcher(
         behind: Arc::clone(&deployer.behind),
         stepped: Arc::clone(&deployer.stepped),
         waiting: Arc::clone(&deployer.waiting),
-        surveys: deployer.reconciler.roller.live.surveys().clone(),
+        observations: deployer.reconciler.roller.live.observations().clone(),
     }
 }

@@ -24,8 +24,8 @@ use super::deploy_handler::DeployHandler;
 use super::traffic_undo::UndoChoice;
 use crate::deploy::fleet::SshFleet;
 use crate::periodic::PeriodicTask;
+use crate::roll::observation_details::HealthSnapshot;
 use crate::roll::observe;
-use crate::roll::survey_details::HealthSnapshot;
 use crate::traffic::{CountingEdge, SEARCHED_REPORTS, StoredWatch, TrafficView, site_history};
 
 /// Until the first health check has found the edges.
@@ -58,9 +58,13 @@ impl PeriodicTask for TrafficMonitor {
         }
         let mut before = self.view.watch.clone();
         let reconciler = &self.deployer.reconciler;
-        let survey = reconciler.roller.live.surveys().get(&reconciler.cluster);
+        let observation = reconciler
+            .roller
+            .live
+            .observations()
+            .get(&reconciler.cluster);
         let nodes = self.connections.borrow().upgrade();
-        let Some((health, nodes)) = survey.health.zip(nodes) else {
+        let Some((health, nodes)) = observation.health.zip(nodes) else {
             return Ok(START_INTERVAL);
         };
         let now = now.as_second();
@@ -115,8 +119,10 @@ impl TrafficMonitor {
         let reconciler = &self.deployer.reconciler;
         self.view.watch = watch;
         let view = Arc::new(self.view.clone());
-        let surveys = reconciler.roller.live.surveys();
-        surveys.change(&reconciler.cluster, |survey| survey.traffic = Some(view));
+        let observations = reconciler.roller.live.observations();
+        observations.change(&reconciler.cluster, |observation| {
+            observation.traffic = Some(view)
+        });
     }
 
     /// Stores the requests up to `now`. Returns the sites with failures among them.

@@ -17,7 +17,7 @@ use windlass_model::ids::ClusterName;
 use super::waiting_roll::WaitingRoll;
 use crate::deploy::newer_commit::NewerCommitWatch;
 use crate::periodic::PeriodicTask;
-use crate::roll::cluster_survey::SurveyCache;
+use crate::roll::cluster_observation::ObservationCache;
 
 /// How often the nodes are compared while one that was skipped is still unreachable.
 const BEHIND: Duration = Duration::from_secs(30);
@@ -40,7 +40,7 @@ pub(super) struct Watcher {
     /// Notified after the last membership step.
     pub(super) stepped: Arc<Notify>,
     pub(super) waiting: Arc<WaitingRoll>,
-    pub(super) surveys: SurveyCache,
+    pub(super) observations: ObservationCache,
 }
 
 struct WatcherTask {
@@ -109,7 +109,7 @@ impl Watcher {
         let fetched = self.source.fetch_once().await;
         let away = fetched.as_ref().err();
         let away = away.filter(|error| matches!(error, GitError::Away { .. }));
-        self.surveys
+        self.observations
             .put_poll(&self.cluster, away.map(GitError::to_string), began);
         match fetched {
             Ok(head) => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use windlass_engine::observed::{AttemptPhase, NodeObservation, Observed};
+use windlass_engine::observed::{NodeObservation, Observed, TurnRecordPhase};
 use windlass_model::fence::{Claim, generation};
 use windlass_model::ids::NodeName;
 
@@ -156,11 +156,11 @@ impl AbandonedRoll {
                 continue;
             }
             abandoned.nodes.insert(node.clone());
-            let attempt = state.attempt.as_ref().filter(|attempt| {
-                attempt.phase == AttemptPhase::Confirmed
-                    && generation(attempt.fence) == generation(abandoned.claim.turn.after)
+            let turn = state.latest_turn.as_ref().filter(|turn| {
+                turn.phase == TurnRecordPhase::Confirmed
+                    && generation(turn.fence) == generation(abandoned.claim.turn.after)
             });
-            if let (Some(_), Some(current)) = (attempt, &state.current) {
+            if let (Some(_), Some(current)) = (turn, &state.current) {
                 abandoned.done.insert(node.clone());
                 abandoned.commit.clone_from(&current.commit);
             }

@@ -89,7 +89,7 @@ impl<F: Fleet> Reconciler<F> {
             store: &self.store,
             pipeline: &self.pipeline,
             fleet: &self.roller.fleet,
-            surveys: self.roller.live.surveys(),
+            observations: self.roller.live.observations(),
             query: &self.release_query,
         }
     }

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use jiff::Timestamp;
 use windlass_engine::plan::Plan;
 use windlass_engine::regression::ComparisonWarning;
-use windlass_engine::roll::{AttemptStatus, JournalEntry, RollEvent, RollState, TurnAction};
+use windlass_engine::roll::{JournalEntry, RollEvent, RollState, TurnAction, TurnRecordStatus};
 use windlass_model::fence::{Claim, generation};
 use windlass_model::ids::{ClusterName, NodeName, short_commit};
 use windlass_report::report::message::Text;
@@ -30,9 +30,11 @@ impl Observer for DeployObserver {
         self.newer_commit.stalls(false);
         self.cluster.get_or_init(|| plan.cluster.clone());
         self.live.note(plan, entry);
-        self.live.surveys().change_progress(&plan.cluster, |shown| {
-            show(shown, plan, state, &entry.event)
-        });
+        self.live
+            .observations()
+            .change_progress(&plan.cluster, |shown| {
+                show(shown, plan, state, &entry.event)
+            });
         log(plan, &entry.event);
     }
 
@@ -42,13 +44,13 @@ impl Observer for DeployObserver {
         }
         if let Some(cluster) = self.cluster.get() {
             let words = gate.map(|own| progress::waits_for(node, own.node, own.label, own.seen));
-            let surveys = self.live.surveys();
+            let observations = self.live.observations();
             let activity = Some(format!(
                 "{node}  {}",
                 words.as_deref().unwrap_or("must stay healthy")
             ));
-            if surveys.progress(cluster).activity != activity {
-                surveys.change_progress(cluster, |shown| shown.activity = activity);
+            if observations.progress(cluster).activity != activity {
+                observations.change_progress(cluster, |shown| shown.activity = activity);
             }
             self.live.awaits(cluster, node, words);
         }
@@ -123,7 +125,7 @@ fn log(plan: &Plan, event: &RollEvent) {
         }
         | RollEvent::Learned {
             node,
-            fate: AttemptStatus::Confirmed,
+            fate: TurnRecordStatus::Confirmed,
         } => tracing::info!(%cluster, roll, %node, "node runs the new release"),
         RollEvent::Done {
             node,
@@ -132,7 +134,7 @@ fn log(plan: &Plan, event: &RollEvent) {
         } => tracing::info!(%cluster, roll, %node, "node has its previous files again"),
         RollEvent::Learned {
             node,
-            fate: AttemptStatus::WentBack { reason },
+            fate: TurnRecordStatus::WentBack { reason },
         } => {
             tracing::warn!(%cluster, roll, %node, why = short(reason), "node rolled back automatically");
         }

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use windlass_adapters::ports::Fence;
 use windlass_adapters::queue::{Event, OperatorRequest, RollbackRequest};
 use windlass_adapters::store::latest_roll::{LatestRoll, ROLLBACK};
-use windlass_engine::observed::{AttemptPhase, Observed};
+use windlass_engine::observed::{Observed, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{TakingBack, taken_back_by_majority};
 use windlass_model::codes::plan::CANCELLED;
@@ -23,8 +23,8 @@ use super::results::{EventResult, ReportDraft};
 use super::roller::Roller;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::error::EventError;
-use crate::roll::cluster_survey::SurveyCache;
-use crate::roll::survey_details::RollbackTurn;
+use crate::roll::cluster_observation::ObservationCache;
+use crate::roll::observation_details::RollbackTurn;
 use crate::roll::take_back::{self, TakeBack};
 use crate::roll::{RollPermit, observe};
 
@@ -37,14 +37,14 @@ pub(super) struct Rollback<'a, F> {
 
 /// Shows a rollback until it is dropped, however that ends.
 struct ShownRollback<'a> {
-    surveys: &'a SurveyCache,
+    observations: &'a ObservationCache,
     cluster: &'a ClusterName,
 }
 
 impl ShownRollback<'_> {
     fn show(&self, turn: Option<RollbackTurn>) {
-        self.surveys
-            .change(self.cluster, |survey| survey.rollback = turn);
+        self.observations
+            .change(self.cluster, |observation| observation.rollback = turn);
     }
 }
 
@@ -73,7 +73,7 @@ impl<F: Fleet> Rollback<'_, F> {
             return Ok(EventResult::default());
         }
         let shown = ShownRollback {
-            surveys: self.roller.live.surveys(),
+            observations: self.roller.live.observations(),
             cluster: self.reports.cluster,
         };
         let ended = ReportDraft {
@@ -138,7 +138,7 @@ impl<F: Fleet> Rollback<'_, F> {
             done: taking.back,
             stuck: Vec::new(),
         };
-        for (node, attempt) in &taking.turns {
+        for (node, turn) in &taking.turns {
             if self.roller.stop.is_cancelled() {
                 let why = "the worker stopped before all nodes rolled back";
                 return Err(EventError::Retry(why.to_owned()));
@@ -148,7 +148,7 @@ impl<F: Fleet> Rollback<'_, F> {
                 node: node.clone(),
                 back: back.done.clone(),
             }));
-            if back.turn(node, attempt).await {
+            if back.turn(node, turn).await {
                 tracing::info!(%cluster, %node, by = request.by, "the node rolled back");
             }
         }
@@ -179,9 +179,9 @@ impl<F: Fleet> Rollback<'_, F> {
 /// Whether no node has confirmed another commit in the turn that would go back, as after a roll by
 /// hand or by a worker whose report is still on its way.
 fn is_of(commit: &str, taking: &TakingBack, observed: &Observed) -> bool {
-    taking.turns.iter().all(|(node, attempt)| {
+    taking.turns.iter().all(|(node, turn)| {
         let current = observed.state(node).and_then(|it| it.current.as_ref());
-        let is_stuck = attempt.phase != AttemptPhase::Confirmed;
+        let is_stuck = turn.phase != TurnRecordPhase::Confirmed;
         is_stuck || current.is_none_or(|current| current.commit == commit)
     })
 }

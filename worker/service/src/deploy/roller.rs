@@ -68,7 +68,7 @@ impl<F: Fleet> Roller<F> {
         let tell = |line: String| {
             tracing::info!(cluster = %plan.cluster, "{line}");
             self.live
-                .surveys()
+                .observations()
                 .change_progress(&plan.cluster, |progress| {
                     progress.add_line(clean(&line), Timestamp::now());
                 });

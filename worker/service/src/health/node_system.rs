@@ -11,7 +11,7 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::NodeName;
 use windlass_model::release::{Command, Question, Questions};
 
-use crate::roll::survey_details::NodeSystem;
+use crate::roll::observation_details::NodeSystem;
 
 /// Prints the whole seconds since the boot, and the system's name.
 const SYSTEM: &str =

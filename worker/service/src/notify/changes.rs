@@ -27,7 +27,7 @@ pub(super) const DAY: SignedDuration = SignedDuration::from_hours(24);
 const WEEK: SignedDuration = SignedDuration::from_hours(7 * 24);
 /// A refusal outlasts its cause until the worker has rolled again.
 const NEXT_ROLL: SignedDuration = SignedDuration::from_mins(15);
-/// Three surveys: a further site that fails once is no news.
+/// Three health checks: a further site that fails once is no news.
 const SETTLING: SignedDuration = SignedDuration::from_secs(150);
 /// An outage has ended and its cause has not: by then a full recovery would have been announced.
 const EASING: SignedDuration = SignedDuration::from_secs(20);

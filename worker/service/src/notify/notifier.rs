@@ -244,7 +244,13 @@ impl Notifier {
         let subscription = (audience.cluster.clone(), cluster.clone());
         let reviewed = self.reviewed.entry(subscription).or_insert(now);
         let is_review = !backlog.needs_broker(has_delivered);
-        let is_away = self.api.live.surveys().get(cluster).broker_away.is_some();
+        let is_away = self
+            .api
+            .live
+            .observations()
+            .get(cluster)
+            .broker_away
+            .is_some();
         if is_review && (is_away || now.duration_since(*reviewed).abs() < REVIEW) {
             return Ok(Vec::new());
         }
@@ -277,15 +283,15 @@ impl Notifier {
     }
 
     fn situation(&self, known: &KnownCluster) -> WorkerSituation {
-        let has_peers = known.nodes().is_none_or(|survey| {
-            let nodes = || survey.model.nodes.values();
+        let has_peers = known.nodes().is_none_or(|observation| {
+            let nodes = || observation.model.nodes.values();
             PEER_ROLES
                 .iter()
                 .any(|role| nodes().filter(|node| node.has_role(role)).count() > 1)
         });
         WorkerSituation {
             started: self.started,
-            broker_away: known.survey.broker_away,
+            broker_away: known.observation.broker_away,
             has_peers,
         }
     }
@@ -300,7 +306,11 @@ impl Notifier {
         alerts: &mut Alerts,
     ) -> Option<Announcement> {
         let (cluster, worker) = (&known.cluster, self.situation(known));
-        let facts = known.survey.health.as_ref().map(|health| &health.facts);
+        let facts = known
+            .observation
+            .health
+            .as_ref()
+            .map(|health| &health.facts);
         if let Some(node) = facts.and_then(|facts| facts.node_with_boot_id(&self.boot_id)) {
             self.own_nodes.insert(cluster.clone(), node.clone());
         }
@@ -309,7 +319,10 @@ impl Notifier {
         let mut poll = LinePoll {
             announced,
             worker,
-            proven: known.nodes().filter(|_| is_proven).map(|survey| survey.at),
+            proven: known
+                .nodes()
+                .filter(|_| is_proven)
+                .map(|observation| observation.at),
             node,
             now: Timestamp::now(),
         };
@@ -416,6 +429,6 @@ fn is_premature(known: &KnownCluster, announced: &AnnouncedState) -> bool {
         .latest
         .as_ref()
         .filter(|report| Some(report.id) == known.stored_last && report.id > announced.report);
-    last.is_some_and(|report| known.survey.progress.is_unsettled(report))
+    last.is_some_and(|report| known.observation.progress.is_unsettled(report))
         && (is_deploying(known) || !announced.has_failed_roll())
 }

@@ -144,8 +144,8 @@ impl SilenceTask {
 
     /// Also while the nodes are not known yet.
     fn is_only_worker(&self, cluster: &ClusterName) -> bool {
-        let nodes = self.api.live.surveys().get(cluster).nodes;
-        nodes.is_none_or(|survey| !has_several_workers(&survey.model))
+        let nodes = self.api.live.observations().get(cluster).nodes;
+        nodes.is_none_or(|observation| !has_several_workers(&observation.model))
     }
 
     /// Then announces the end of an alarm that was delivered.

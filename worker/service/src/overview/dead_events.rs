@@ -6,17 +6,17 @@ use windlass_adapters::queue::{Content, EventQueue as _, QueueBackend, QueueEntr
 use windlass_model::ids::ClusterName;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use crate::roll::cluster_survey::{DeadEvent, SurveyCache};
+use crate::roll::cluster_observation::{DeadEvent, ObservationCache};
 
 /// How many of each kind are read.
 const MOST: u32 = 200;
 /// Further ones are only counted.
 const MOST_STEPS: usize = 5;
 
-/// Reads those of this cluster, and those that name none, into its survey.
+/// Reads those of this cluster, and those that name none, into its observation.
 pub(crate) async fn refresh(
     queue: &QueueBackend,
-    surveys: &SurveyCache,
+    observations: &ObservationCache,
     cluster: &ClusterName,
 ) -> Result<(), QueueError> {
     let all = queue.dead_letters(MOST).await?;
@@ -29,8 +29,8 @@ pub(crate) async fn refresh(
         step: step(entry),
     });
     let dead = Some(Arc::new(dead.collect()));
-    if surveys.get(cluster).dead != dead {
-        surveys.change(cluster, |survey| survey.dead = dead);
+    if observations.get(cluster).dead != dead {
+        observations.change(cluster, |observation| observation.dead = dead);
     }
     Ok(())
 }

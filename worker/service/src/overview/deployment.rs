@@ -22,12 +22,12 @@ pub(crate) enum DeploymentState {
 impl DeploymentState {
     /// Of the commit that was rolled out last.
     pub(crate) fn of(known: &KnownCluster) -> Self {
-        let progress = &known.survey.progress;
+        let progress = &known.observation.progress;
         let is_current = progress.seen == Some(known.stored_last.unwrap_or(0))
             && known
                 .fresh_nodes()
-                .is_some_and(|survey| survey.at >= progress.check_from);
-        let Some(health) = known.survey.health.as_ref().filter(|_| is_current) else {
+                .is_some_and(|observation| observation.at >= progress.check_from);
+        let Some(health) = known.observation.health.as_ref().filter(|_| is_current) else {
             return Self::Deploying("checking that everything serves".into());
         };
         let awaited = NotServing::all(
@@ -68,7 +68,7 @@ pub(crate) fn is_deploying(known: &KnownCluster) -> bool {
 }
 
 fn awaited(known: &KnownCluster) -> Option<Text> {
-    let (progress, latest) = (&known.survey.progress, known.latest.as_ref()?);
+    let (progress, latest) = (&known.observation.progress, known.latest.as_ref()?);
     let is_open = progress.began.is_some() || progress.is_unsettled(latest);
     if !is_open || progress.is_stalled(known.now.timestamp()) {
         return None;
@@ -83,7 +83,8 @@ fn awaited(known: &KnownCluster) -> Option<Text> {
 pub(crate) fn in_progress(known: &KnownCluster) -> Option<Message> {
     let (record, latest) = (&known.record, known.latest.as_ref());
     let is_new = |commit: &&String| {
-        known.survey.progress.has_event && latest.is_none_or(|report| report.commit != **commit)
+        known.observation.progress.has_event
+            && latest.is_none_or(|report| report.commit != **commit)
     };
     if let Some(commit) = record.seen.as_ref().filter(is_new) {
         let headline = match record.rolled {
@@ -103,7 +104,7 @@ pub(crate) fn in_progress(known: &KnownCluster) -> Option<Message> {
 
 /// The commit, with the applications that it changes: "de38de0 (release of shop)".
 pub(super) fn release_of(known: &KnownCluster, commit: &str) -> Text {
-    let (named, names) = &known.survey.progress.applications;
+    let (named, names) = &known.observation.progress.applications;
     if named != commit || names.is_empty() {
         return Text::commit(commit, "");
     }
@@ -113,7 +114,7 @@ pub(super) fn release_of(known: &KnownCluster, commit: &str) -> Text {
 
 /// The current step, as a sentence. It is private, because it can be any line that an action prints.
 pub(super) fn activity(known: &KnownCluster) -> Option<Text> {
-    let words = known.survey.progress.activity.as_ref()?;
+    let words = known.observation.progress.activity.as_ref()?;
     let sentence = Text::from("Now: ").join(Text::told(words)).ended();
     Some(Text::private(sentence, ""))
 }

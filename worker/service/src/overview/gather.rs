@@ -10,7 +10,7 @@ use windlass_report::report::public::Public;
 
 use super::known::KnownCluster;
 use super::{of_nodes, of_reports, of_services, of_traffic};
-use crate::roll::survey_details::RepositoryState;
+use crate::roll::observation_details::RepositoryState;
 use crate::worker_state::Api;
 
 #[derive(Debug, Clone)]
@@ -27,7 +27,11 @@ impl ClusterOverview {
 
     pub(crate) fn new(mut known: KnownCluster) -> Self {
         known.finish_rollback();
-        let tracker = known.survey.health.as_ref().map(|health| &health.tracker);
+        let tracker = known
+            .observation
+            .health
+            .as_ref()
+            .map(|health| &health.tracker);
         let unanswered = known.check_that_missed_nodes();
         let (unreachable, unhealthy): (Vec<_>, Vec<_>) = tracker
             .into_iter()
@@ -61,14 +65,14 @@ impl Public for ClusterOverview {
         let mut overview = self.clone();
         let known = &mut overview.known;
         known.rolling = known.rolling.as_ref().map(|it| Arc::new(it.public()));
-        known.survey.applications = Arc::new(known.survey.applications.public());
+        known.observation.applications = Arc::new(known.observation.applications.public());
         overview
     }
 }
 
 /// The tracker does not know the alerts from before the worker's start, which often was a reboot.
 fn recoveries(known: &KnownCluster) -> BTreeMap<AlertKey, String> {
-    let Some(health) = &known.survey.health else {
+    let Some(health) = &known.observation.health else {
         return BTreeMap::new();
     };
     let (observed, mut recoveries) = (&health.facts.observed, health.tracker.recoveries.clone());
@@ -94,14 +98,14 @@ fn unknown(known: &KnownCluster) -> BTreeSet<AlertKind> {
     if is_begun && known.certificates.is_none() {
         unknown.insert(AlertKind::Certificate);
     }
-    if known.survey.dead.is_none() {
+    if known.observation.dead.is_none() {
         unknown.insert(AlertKind::DeadEvents);
         // The dead events are read as soon as the broker answers.
-        if known.survey.broker_away.is_none() {
+        if known.observation.broker_away.is_none() {
             unknown.insert(AlertKind::BrokerAway);
         }
     }
-    if known.survey.repository == RepositoryState::Unpolled {
+    if known.observation.repository == RepositoryState::Unpolled {
         unknown.insert(AlertKind::RepositoryAway);
     }
     unknown

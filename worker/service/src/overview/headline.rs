@@ -10,7 +10,7 @@ use windlass_report::report::status;
 use super::deployment;
 use super::gather::ClusterOverview;
 use super::known::KnownCluster;
-use crate::roll::survey_details::RollbackTurn;
+use crate::roll::observation_details::RollbackTurn;
 use crate::roll::trace::{RollTrace, TraceStand};
 
 /// Each has a shape and a colour in the web UI; the worst first.
@@ -100,7 +100,7 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
                 .extend(deployment::activity(known).filter(|_| trace.awaited.is_none()));
             (mark, message)
         }
-        (None, None) => match (&known.survey.rollback, lost) {
+        (None, None) => match (&known.observation.rollback, lost) {
             (Some(turn), _) => (StateMark::Busy, taking_back(turn)),
             (None, Some(lost)) => {
                 let mut message = lost.diagnosis.pending().message;
@@ -124,7 +124,7 @@ pub(crate) fn headline(overview: &ClusterOverview) -> ClusterHeadline<'_> {
 /// and a later rollback come before it.
 fn lost_node<'a>(known: &'a KnownCluster, worst: Option<&Alert>) -> Option<&'a TrackedAlert> {
     let is_current = !known.is_busy() && known.fresh_nodes().is_some();
-    let health = known.survey.health.as_ref().filter(|_| is_current)?;
+    let health = known.observation.health.as_ref().filter(|_| is_current)?;
     let tracked = health.tracker.alerts.values();
     let lost = tracked
         .filter(|it| it.is_present && it.diagnosis.alert.key.kind == AlertKind::NodeAway)
@@ -200,7 +200,7 @@ fn taking_back(turn: &RollbackTurn) -> Message {
 /// Puts the last health check before what the nodes run, unless that needs attention itself.
 fn with_health(known: &KnownCluster, (mark, rolled): (StateMark, Message)) -> (StateMark, Message) {
     let Some(health) = known
-        .survey
+        .observation
         .health
         .as_ref()
         .filter(|_| known.fresh_nodes().is_some())
@@ -252,7 +252,7 @@ fn at_rest(known: &KnownCluster) -> (StateMark, Message) {
             .extend(findings.iter().map(|it| Text::sentence(&it.message)));
         return (StateMark::Wait, message);
     }
-    let Some(survey) = known.fresh_nodes() else {
+    let Some(observation) = known.fresh_nodes() else {
         return match (&known.latest, known.nodes()) {
             (Some(report), Some(_)) if report.outcome.exit_code() == 0 => {
                 plain(StateMark::Ok, known.told(report, &report.outcome).headline)
@@ -263,17 +263,17 @@ fn at_rest(known: &KnownCluster) -> (StateMark, Message) {
             _ => plain(StateMark::Wait, "Checking the nodes.".into()),
         };
     };
-    let facts = &survey.facts;
+    let facts = &observation.facts;
     let mut status = status::message(facts);
     let mark = match status.level {
         Level::Fine => StateMark::Ok,
         _ if facts.observed.states().any(|own| own.is_changing()) => StateMark::Busy,
         // Not yet for long enough to need a person.
-        _ if !survey.faults.is_empty() => StateMark::Warn,
+        _ if !observation.faults.is_empty() => StateMark::Warn,
         _ => StateMark::Wait,
     };
     // The nodes remember a rollback for longer than it matters.
-    if status.level == Level::Trouble && survey.faults.is_empty() {
+    if status.level == Level::Trouble && observation.faults.is_empty() {
         let held = facts
             .held
             .as_ref()

@@ -20,7 +20,7 @@ use windlass_report::report::status::RolledBy;
 use super::latest::went_back;
 use super::paths;
 use crate::certificates::CertificateStatus;
-use crate::roll::cluster_survey::{ClusterSurvey, NodeSurvey};
+use crate::roll::cluster_observation::{ClusterObservation, ObservedNodes};
 use crate::roll::trace::RollTrace;
 use crate::worker_state::Api;
 
@@ -39,7 +39,7 @@ pub struct KnownCluster {
     pub refused_rollback: Option<Report>,
     /// The id of the report that was stored last.
     pub stored_last: Option<i64>,
-    pub survey: ClusterSurvey,
+    pub observation: ClusterObservation,
     pub rolling: Option<Arc<RollTrace>>,
     pub certificates: Option<CertificateStatus>,
 }
@@ -72,7 +72,7 @@ impl KnownCluster {
             store.cluster(cluster).await?,
             store.report_stored_last(cluster).await?,
         );
-        let survey = api.live.surveys().get(cluster);
+        let observation = api.live.observations().get(cluster);
         Ok(Self {
             cluster: cluster.clone(),
             refused_rollback: refused_rollback
@@ -81,7 +81,7 @@ impl KnownCluster {
             record,
             latest,
             stored_last,
-            survey,
+            observation,
             rolling,
             certificates: api.status_cache.get(cluster),
         })
@@ -90,15 +90,21 @@ impl KnownCluster {
     /// A rollback that got half way counts as done once a person has taken the rest back.
     pub(super) fn finish_rollback(&mut self) {
         let latest = self.latest.as_ref().filter(|own| own.trigger == ROLLBACK);
-        let (Some(Outcome::Stuck { nodes, .. }), Some(survey)) =
+        let (Some(Outcome::Stuck { nodes, .. }), Some(observation)) =
             (latest.map(|own| &own.outcome), self.fresh_nodes())
         else {
             return;
         };
         let nodes: Vec<_> = nodes.iter().map(|own| own.node.clone()).collect();
-        let is_back = |node| survey.facts.observed.state(node).is_some_and(went_back);
+        let is_back = |node| {
+            observation
+                .facts
+                .observed
+                .state(node)
+                .is_some_and(went_back)
+        };
         let has_deferred = |node: &&NodeName| {
-            let state = survey.facts.observed.state(node);
+            let state = observation.facts.observed.state(node);
             state.is_some_and(|state| state.deferred_components().next().is_some())
         };
         let deferred = nodes.iter().filter(has_deferred).cloned().collect();
@@ -117,22 +123,22 @@ impl KnownCluster {
 
     /// A roll or a rollback is under way at this worker.
     pub(crate) fn is_busy(&self) -> bool {
-        self.rolling.is_some() || self.survey.rollback.is_some()
+        self.rolling.is_some() || self.observation.rollback.is_some()
     }
 
-    pub fn nodes(&self) -> Option<&NodeSurvey> {
-        self.survey.nodes.as_deref()
+    pub fn nodes(&self) -> Option<&ObservedNodes> {
+        self.observation.nodes.as_deref()
     }
 
-    /// The survey, if no roll has ended since it began.
-    pub fn fresh_nodes(&self) -> Option<&NodeSurvey> {
+    /// The observed nodes, if no roll has ended since their health check began.
+    pub fn fresh_nodes(&self) -> Option<&ObservedNodes> {
         self.nodes().filter(|own| own.after == self.stored_last)
     }
 
     /// The start of the last health check, if a node did not answer it.
     pub(super) fn check_that_missed_nodes(&self) -> Option<Timestamp> {
-        let (health, survey) = (self.survey.health.as_ref()?, self.nodes()?);
-        health.facts.misses_nodes().then_some(survey.at)
+        let (health, observation) = (self.observation.health.as_ref()?, self.nodes()?);
+        health.facts.misses_nodes().then_some(observation.at)
     }
 
     /// The address of one of the cluster's views.
@@ -150,14 +156,14 @@ impl KnownCluster {
 
     /// The pull request's title where the commit merges one.
     pub fn title<'a>(&'a self, commit: &str, subject: &'a str) -> &'a str {
-        let credit = self.survey.credits.get(commit);
+        let credit = self.observation.credits.get(commit);
         credit
             .and_then(|own| own.title.as_deref())
             .unwrap_or(subject)
     }
 
     pub fn author(&self, commit: &str) -> Option<&str> {
-        let author = &self.survey.credits.get(commit)?.author;
+        let author = &self.observation.credits.get(commit)?.author;
         Some(author.as_str()).filter(|author| !author.is_empty())
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use jiff::ZonedDateTime;
 use windlass_adapters::store::reports::Report;
-use windlass_engine::observed::{Attempt, AttemptPhase, NodeState, Observed};
+use windlass_engine::observed::{NodeState, Observed, TurnRecord, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_model::fence::generation;
 use windlass_model::finding::Severity;
@@ -126,13 +126,13 @@ pub(super) fn is_over(state: &NodeState) -> bool {
     turn(state).is_none_or(|turn| {
         matches!(
             turn.phase,
-            AttemptPhase::Staged | AttemptPhase::Confirmed | AttemptPhase::RolledBack
+            TurnRecordPhase::Staged | TurnRecordPhase::Confirmed | TurnRecordPhase::RolledBack
         )
     })
 }
 
 pub(crate) fn went_back(state: &NodeState) -> bool {
-    turn(state).is_some_and(|turn| turn.phase == AttemptPhase::RolledBack)
+    turn(state).is_some_and(|turn| turn.phase == TurnRecordPhase::RolledBack)
 }
 
 /// The release that a roll left on a node.
@@ -184,10 +184,10 @@ pub(crate) fn touched(outcome: &Outcome) -> Vec<(&NodeName, Left)> {
 }
 
 /// The latest turn that changed something.
-fn turn(state: &NodeState) -> Option<&Attempt> {
-    let latest = state.attempt.as_ref();
-    match latest.map(|attempt| attempt.phase) {
-        Some(AttemptPhase::Staged) => state.standing.as_ref(),
+fn turn(state: &NodeState) -> Option<&TurnRecord> {
+    let latest = state.latest_turn.as_ref();
+    match latest.map(|it| it.phase) {
+        Some(TurnRecordPhase::Staged) => state.standing.as_ref(),
         _ => latest,
     }
 }

@@ -6,7 +6,7 @@ const DIGEST: &str = "0000000000000000000000000000000000000000000000000000000000
 
 /// A node's state after a turn: phase, fence and the commit that its files come from.
 fn node(phase: &str, fence: u64, commit: &str) -> Value {
-    let attempt = json!({
+    let record = json!({
         "token": "t", "fence": fence, "base": null, "target": DIGEST, "phase": phase, "reason": "",
     });
     let current = json!({
@@ -15,7 +15,7 @@ fn node(phase: &str, fence: u64, commit: &str) -> Value {
     });
     json!({ "state": {
         "boot_id": "b", "clock": 0, "cluster": "c", "fence": fence, "holder": "h", "current": current,
-        "previous": null, "attempt": attempt, "drift": {}, "rolled_back": [],
+        "previous": null, "attempt": record, "drift": {}, "rolled_back": [],
     }})
 }
 

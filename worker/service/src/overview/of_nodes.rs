@@ -13,7 +13,7 @@ use windlass_report::report::times::moment;
 
 use super::known::KnownCluster;
 use super::latest;
-use crate::roll::cluster_survey::{Lasting, NodeSurvey, SurveyFault};
+use crate::roll::cluster_observation::{Lasting, ObservedFault, ObservedNodes};
 
 /// `unreachable`: the health check's alerts about nodes. A stuck node silences its other alerts.
 pub(super) fn alerts(known: &KnownCluster, unreachable: Vec<Alert>) -> Vec<Alert> {
@@ -22,19 +22,19 @@ pub(super) fn alerts(known: &KnownCluster, unreachable: Vec<Alert>) -> Vec<Alert
         .iter()
         .map(|alert| alert.key.subject.clone())
         .collect();
-    if let Some(survey) = known.nodes() {
-        for (fault, lasting) in &survey.faults {
+    if let Some(observation) = known.nodes() {
+        for (fault, lasting) in &observation.faults {
             match fault {
-                SurveyFault::Stuck(node) => {
+                ObservedFault::Stuck(node) => {
                     let is_new = stuck_nodes.insert(node.to_string());
-                    stuck.extend(is_new.then(|| says_stuck(known, survey, node, lasting)));
+                    stuck.extend(is_new.then(|| says_stuck(known, observation, node, lasting)));
                 }
-                SurveyFault::Drift(node) => others.push(drifted(survey, node, lasting)),
+                ObservedFault::Drift(node) => others.push(drifted(observation, node, lasting)),
                 // The health check raises these.
-                SurveyFault::Away(_) | SurveyFault::SitesDown => {}
+                ObservedFault::Away(_) | ObservedFault::SitesDown => {}
             }
         }
-        let down = &survey.facts.sites.down;
+        let down = &observation.facts.sites.down;
         for alert in &mut stuck {
             alert.parts = down.iter().map(|site| site.url.clone()).collect();
         }
@@ -64,7 +64,9 @@ fn left_stuck(known: &KnownCluster) -> Vec<Alert> {
                 false => latest::is_over,
             };
             !state.is_some_and(is_over)
-                && !seen.faults.contains_key(&SurveyFault::Stuck(node.clone()))
+                && !seen
+                    .faults
+                    .contains_key(&ObservedFault::Stuck(node.clone()))
         })
     };
     let open = nodes
@@ -91,23 +93,23 @@ fn left_stuck(known: &KnownCluster) -> Vec<Alert> {
 /// Never silenced: a node does not say so by chance.
 fn says_stuck(
     known: &KnownCluster,
-    survey: &NodeSurvey,
+    observation: &ObservedNodes,
     node: &NodeName,
     lasting: &Lasting,
 ) -> Alert {
     let since = moment(lasting.since, &known.now);
     let headline = format!("{node} has been stuck between two releases since {since}.");
     let mut message = Message::new(Level::Trouble, headline);
-    message.about.extend(survey.facts.sites.sentence());
-    message.steps = stuck_steps(&survey.facts, node);
+    message.about.extend(observation.facts.sites.sentence());
+    message.steps = stuck_steps(&observation.facts, node);
     let message = message.about(format!("Rolls are blocked until {node} is healthy."));
     Alert::new(AlertKind::Stuck.about(node.as_str()), message)
 }
 
-fn drifted(survey: &NodeSurvey, node: &NodeName, lasting: &Lasting) -> Alert {
-    let own = survey.changes.iter().filter(|own| own.node == *node);
+fn drifted(observation: &ObservedNodes, node: &NodeName, lasting: &Lasting) -> Alert {
+    let own = observation.changes.iter().filter(|own| own.node == *node);
     let own: Vec<_> = own.cloned().collect();
-    let mut message = drift::message(&own, &[], 1, survey.model.cluster.policy.drift);
+    let mut message = drift::message(&own, &[], 1, observation.model.cluster.policy.drift);
     message.steps = std::mem::take(&mut message.options);
     Alert {
         silenced: !lasting.is_sure(),

@@ -75,7 +75,11 @@ pub(super) fn failed_releases(known: &KnownCluster) -> Vec<Alert> {
             is_back && last.commit == change.commit()
         })
     };
-    let earlier = known.survey.left_out.iter().filter(|(it, _)| !is_told(it));
+    let earlier = known
+        .observation
+        .left_out
+        .iter()
+        .filter(|(it, _)| !is_told(it));
     let alerts = earlier.map(|(change, report)| {
         let message = not_live(change, report.as_ref(), known);
         Alert {

@@ -14,8 +14,8 @@ use windlass_report::report::times::moment;
 use super::dead_events;
 use super::known::KnownCluster;
 use crate::certificates::CertificateView;
-use crate::roll::cluster_survey::SURE_AFTER;
-use crate::roll::survey_details::RepositoryState;
+use crate::roll::cluster_observation::SURE_AFTER;
+use crate::roll::observation_details::RepositoryState;
 
 /// A connection that is made again needs nobody.
 const BROKER_PATIENCE: SignedDuration = SignedDuration::from_secs(30);
@@ -29,8 +29,12 @@ pub(super) fn alerts(known: &KnownCluster, causes: &[Alert]) -> Vec<Alert> {
     all.extend(certificates.filter_map(|view| certificate(known, view, causes)));
     all.extend(broker(known));
     all.extend(repository(known));
-    all.extend(known.survey.follow_alerts.values().cloned());
-    let dead = known.survey.dead.as_deref().filter(|dead| !dead.is_empty());
+    all.extend(known.observation.follow_alerts.values().cloned());
+    let dead = known
+        .observation
+        .dead
+        .as_deref()
+        .filter(|dead| !dead.is_empty());
     all.extend(dead.map(|dead| Alert {
         parts: dead.iter().map(|event| event.id.clone()).collect(),
         ..Alert::new(
@@ -83,7 +87,7 @@ fn serving(view: &CertificateView, status: ServedStatus) -> BTreeSet<String> {
 }
 
 fn broker(known: &KnownCluster) -> Option<Alert> {
-    let since = known.survey.broker_away?;
+    let since = known.observation.broker_away?;
     let headline = format!(
         "The broker has been unreachable since {}.",
         moment(since, &known.now)
@@ -106,7 +110,7 @@ fn repository(known: &KnownCluster) -> Option<Alert> {
         since,
         last,
         polls,
-    } = &known.survey.repository
+    } = &known.observation.repository
     else {
         return None;
     };

@@ -8,7 +8,7 @@ use super::known::KnownCluster;
 
 /// `causes`: the alerts of the health check.
 pub(super) fn alerts(known: &KnownCluster, causes: &[Alert]) -> Vec<Alert> {
-    let watches = || known.survey.traffic.iter().map(|it| &it.watch);
+    let watches = || known.observation.traffic.iter().map(|it| &it.watch);
     let alerts = watches().flat_map(|it| &it.alerts);
     let alerts = alerts.map(|found| Alert {
         silenced: is_explained(known, found, causes),
@@ -20,7 +20,11 @@ pub(super) fn alerts(known: &KnownCluster, causes: &[Alert]) -> Vec<Alert> {
 
 /// The site is down, or its application unhealthy. Only the traffic's alert names a release, though.
 fn is_explained(known: &KnownCluster, found: &TrafficAlert, causes: &[Alert]) -> bool {
-    let mut sites = known.survey.health.iter().flat_map(|it| &it.facts.sites);
+    let mut sites = known
+        .observation
+        .health
+        .iter()
+        .flat_map(|it| &it.facts.sites);
     let is_down =
         sites.any(|it| it.site.as_ref() == Some(&found.site) && it.state == HealthState::Down);
     let application = found
@@ -40,6 +44,10 @@ fn is_explained(known: &KnownCluster, found: &TrafficAlert, causes: &[Alert]) ->
 }
 
 pub(super) fn recoveries(known: &KnownCluster) -> impl Iterator<Item = (AlertKey, String)> {
-    let sites = known.survey.traffic.iter().flat_map(|it| &it.recovered);
+    let sites = known
+        .observation
+        .traffic
+        .iter()
+        .flat_map(|it| &it.recovered);
     sites.map(|site| (TrafficAlert::key(site), TrafficAlert::recovery(site)))
 }

@@ -11,7 +11,7 @@ use super::deployment::is_deploying;
 use super::gather::ClusterOverview;
 use super::headline::{StateMark, headline};
 use super::known::KnownCluster;
-use crate::roll::survey_details::HealthSnapshot;
+use crate::roll::observation_details::HealthSnapshot;
 
 /// Alerts or sites; further ones are counted.
 const MOST_LISTED: usize = 5;
@@ -38,7 +38,7 @@ impl ShortStatus {
         let awaits_check = first.alert.is_none()
             && !known.is_busy()
             && is_deploying(known)
-            && !known.survey.progress.has_step;
+            && !known.observation.progress.has_step;
         let is_quiet = awaits_check || matches!(first.mark, StateMark::Ok | StateMark::Wait);
         if is_quiet && tables.is_none() && known.record.rolled.is_some() {
             return None;
@@ -65,12 +65,12 @@ impl ShortStatus {
             .filter(|alert| Some(*alert) != first.alert);
         let mut blocks = vec![layout.message(&message)];
         blocks.extend(listed(&Vec::from_iter(others), layout));
-        let waits = known.survey.follow_waits.values();
+        let waits = known.observation.follow_waits.values();
         let waits: String = waits.map(|wait| layout.paragraph(wait)).collect();
         blocks.extend(Some(waits).filter(|lines| !lines.is_empty()));
         blocks.extend(tables.map(|tables| tables.short(layout)));
         let risks = known
-            .survey
+            .observation
             .single_points
             .as_ref()
             .map(|line| layout.paragraph(line));
@@ -83,7 +83,7 @@ impl ShortStatus {
 }
 
 fn current_health(known: &KnownCluster) -> Option<&HealthSnapshot> {
-    let health = known.survey.health.as_deref()?;
+    let health = known.observation.health.as_deref()?;
     let is_outdated =
         known.is_busy() || known.fresh_nodes().is_none() || health.is_stale(&known.now);
     (!is_outdated).then_some(health)
@@ -95,9 +95,9 @@ fn tables(known: &KnownCluster) -> Option<StatusTables<'_>> {
         nodes: &known.nodes()?.facts,
         health: &health.facts,
         grid: &health.grid,
-        applications: &known.survey.applications,
+        applications: &known.observation.applications,
         remarks: known
-            .survey
+            .observation
             .code
             .iter()
             .take(MOST_LISTED)
@@ -116,7 +116,7 @@ fn verdict(overview: &ClusterOverview, mark: StateMark) -> StatusVerdict {
         return StatusVerdict::Stuck;
     }
     let mut faults = known
-        .survey
+        .observation
         .health
         .iter()
         .flat_map(|health| health.tracker.alerts.values());
@@ -134,7 +134,11 @@ fn verdict(overview: &ClusterOverview, mark: StateMark) -> StatusVerdict {
 
 /// Only the sites are probed during a roll, and no alert opens.
 fn down_in_roll(known: &KnownCluster) -> Option<Text> {
-    let health = known.survey.health.as_ref().filter(|_| known.is_busy())?;
+    let health = known
+        .observation
+        .health
+        .as_ref()
+        .filter(|_| known.is_busy())?;
     let sites = health.facts.sites.iter();
     let down =
         sites.filter(|site| site.state == HealthState::Down && !health.tracker.is_deploying(site));
@@ -158,10 +162,10 @@ fn listed(alerts: &[&Alert], layout: &Layout) -> Option<String> {
 }
 
 fn age(known: &KnownCluster) -> String {
-    let Some(survey) = known.nodes() else {
+    let Some(observation) = known.nodes() else {
         return "The worker has not checked the nodes yet.".to_owned();
     };
-    let age = known.now.timestamp().duration_since(survey.at).abs();
+    let age = known.now.timestamp().duration_since(observation.at).abs();
     let age = rounded_duration(age.as_secs_f64());
     let checked = match current_health(known) {
         Some(_) => format!("Checked {age} ago."),

@@ -33,8 +33,10 @@ use super::short_status::{ShortStatus, StatusVerdict};
 use crate::certificates::fixture::{defined, in_use, served_by};
 use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
 use crate::overview::pushed_keys;
-use crate::roll::cluster_survey::{ClusterSurvey, Lasting, NodeSurvey, SurveyCache, SurveyFault};
-use crate::roll::survey_details::{HealthSnapshot, RollbackTurn};
+use crate::roll::cluster_observation::{
+    ClusterObservation, Lasting, ObservationCache, ObservedFault, ObservedNodes,
+};
+use crate::roll::observation_details::{HealthSnapshot, RollbackTurn};
 
 fn vps1() -> NodeName {
     "vps1".parse().unwrap()
@@ -88,8 +90,8 @@ fn checked(nodes: &ClusterFacts, checks: u32) -> Arc<HealthSnapshot> {
     })
 }
 
-/// Each fault with the seconds and the surveys for which it has lasted.
-fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
+/// Each fault with the seconds and the checks for which it has lasted.
+fn known(faults: &[(ObservedFault, i64, u32)]) -> KnownCluster {
     let now = ZonedDateTime::now();
     let mut facts = ClusterFacts {
         order: vec![vps1()],
@@ -101,17 +103,17 @@ fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
         .nodes
         .insert(vps1(), NodeObservation::Unreachable(why));
     let health = faults.first().map(|(.., checks)| checked(&facts, *checks));
-    let faults = faults.iter().map(|(fault, seconds, surveys)| {
+    let faults = faults.iter().map(|(fault, seconds, checks)| {
         let since = now.timestamp() - SignedDuration::from_secs(*seconds);
         (
             fault.clone(),
             Lasting {
                 since,
-                surveys: *surveys,
+                checks: *checks,
             },
         )
     });
-    let nodes = NodeSurvey {
+    let nodes = ObservedNodes {
         at: now.timestamp(),
         after: Some(1),
         model: model(),
@@ -127,10 +129,10 @@ fn known(faults: &[(SurveyFault, i64, u32)]) -> KnownCluster {
         latest: None,
         refused_rollback: None,
         stored_last: Some(1),
-        survey: ClusterSurvey {
+        observation: ClusterObservation {
             nodes: Some(Arc::new(nodes)),
             health,
-            ..ClusterSurvey::default()
+            ..ClusterObservation::default()
         },
         rolling: None,
         certificates: None,
@@ -166,18 +168,18 @@ fn needs(known: KnownCluster) -> Vec<(AlertKind, bool)> {
 
 #[test]
 fn a_node_that_blinks_needs_nobody() {
-    let away = |surveys| known(&[(SurveyFault::Away(vps1()), 10, surveys)]);
+    let away = |checks| known(&[(ObservedFault::Away(vps1()), 10, checks)]);
     assert_eq!(needs(away(2)), []);
     assert_eq!(needs(away(3)), [(NodeAway, false)]);
 }
 
 #[test]
 fn what_got_no_answer_has_the_time_of_its_attempt() {
-    let mut known = known(&[(SurveyFault::Away(vps1()), 10, 3)]);
-    let (cache, now) = (SurveyCache::default(), known.now.timestamp());
+    let mut known = known(&[(ObservedFault::Away(vps1()), 10, 3)]);
+    let (cache, now) = (ObservationCache::default(), known.now.timestamp());
     cache.put_poll(&known.cluster, Some("timed out".to_owned()), now);
-    known.survey.repository = cache.get(&known.cluster).repository;
-    known.survey.broker_away = Some(now);
+    known.observation.repository = cache.get(&known.cluster).repository;
+    known.observation.broker_away = Some(now);
     let alerts = ClusterOverview::new(known).alerts.open;
     let times = alerts.iter().map(|alert| alert.unanswered);
     assert_eq!(Vec::from_iter(times), [Some(now); 3]);
@@ -185,8 +187,8 @@ fn what_got_no_answer_has_the_time_of_its_attempt() {
 
 #[test]
 fn nothing_of_an_unreachable_node_is_shown_as_healthy() {
-    let health = known(&[(SurveyFault::Away(vps1()), 10, 3)])
-        .survey
+    let health = known(&[(ObservedFault::Away(vps1()), 10, 3)])
+        .observation
         .health
         .unwrap();
     let cells = health
@@ -198,7 +200,7 @@ fn nothing_of_an_unreachable_node_is_shown_as_healthy() {
 
 #[test]
 fn a_refusal_is_silenced_only_by_its_own_cause() {
-    let away = || known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    let away = || known(&[(ObservedFault::Away(vps1()), 60, 3)]);
     for code in [plan::QUORUM, plan::NODE_DOWN, plan::UNUSABLE] {
         assert_eq!(needs(refused(away(), code, "push")), [(NodeAway, false)]);
     }
@@ -251,9 +253,9 @@ fn a_node_that_a_rollback_did_not_reach_needs_a_person_until_it_went_back() {
             "boot_id": "b", "clock": 0, "cluster": "demo", "fence": 1, "holder": "h", "current": null,
             "previous": null, "attempt": turn, "drift": {}, "rolled_back": [],
         }});
-        let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
+        let observation = Arc::make_mut(known.observation.nodes.as_mut().unwrap());
         let state = serde_json::from_value(state).unwrap();
-        survey.facts.observed.nodes.insert(vps1(), state);
+        observation.facts.observed.nodes.insert(vps1(), state);
         let overview = ClusterOverview::new(known);
         (overview.known.taken_back().is_some(), needs(overview.known))
     };
@@ -283,7 +285,7 @@ fn a_certificate_needs_a_person_when_waiting_will_not_do() {
     assert_eq!(of(CERTIFICATE_ALERT, Some(3)), [(Certificate, false)]);
     assert_eq!(of(CERTIFICATE_ALERT, Some(2)), [(Certificate, true)]);
     assert_eq!(of(CERTIFICATE_BEHIND, Some(80)), [(Certificate, false)]);
-    let away = known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    let away = known(&[(ObservedFault::Away(vps1()), 60, 3)]);
     let behind = with_certificate(away, CERTIFICATE_BEHIND, Some(80));
     assert_eq!(needs(behind), [(NodeAway, false)]);
 }
@@ -293,15 +295,15 @@ fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
     let mut known = known(&[]);
     let unknown = ClusterOverview::new(known.clone()).alerts.unknown;
     assert!(unknown.contains(&BrokerAway) && unknown.contains(&RepositoryAway));
-    let (cache, now) = (SurveyCache::default(), known.now.timestamp());
+    let (cache, now) = (ObservationCache::default(), known.now.timestamp());
     let mut after = |seconds, why: Option<&str>| {
         cache.put_poll(&known.cluster, why.map(str::to_owned), now);
-        let nodes = known.survey.nodes.take();
-        known.survey = ClusterSurvey {
+        let nodes = known.observation.nodes.take();
+        known.observation = ClusterObservation {
             nodes,
             ..cache.get(&known.cluster)
         };
-        known.survey.broker_away = Some(now - SignedDuration::from_secs(seconds));
+        known.observation.broker_away = Some(now - SignedDuration::from_secs(seconds));
         needs(known.clone())
     };
     assert_eq!(after(5, Some("refused")), []);
@@ -315,7 +317,7 @@ fn the_broker_and_the_git_server_are_not_called_well_before_they_were_asked() {
 fn the_headline_names_the_application_that_is_being_released() {
     let (mut known, commit) = (known(&[]), "c".repeat(40));
     (known.record.seen, known.record.rolled) = (Some(commit.clone()), Some("b".repeat(40)));
-    let progress = Arc::make_mut(&mut known.survey.progress);
+    let progress = Arc::make_mut(&mut known.observation.progress);
     (progress.has_event, progress.applications) = (true, (commit, vec!["shop".to_owned()]));
     assert_eq!(
         headline(&ClusterOverview::new(known))
@@ -329,7 +331,7 @@ fn the_headline_names_the_application_that_is_being_released() {
 #[test]
 fn a_rollback_under_way_comes_before_what_it_may_mend() {
     let mut known = refused(known(&[]), plan::FROZEN, "push");
-    known.survey.rollback = Some(RollbackTurn {
+    known.observation.rollback = Some(RollbackTurn {
         commit: "b".repeat(40),
         node: vps1(),
         back: Vec::new(),
@@ -357,7 +359,7 @@ fn the_nodes_that_a_certificate_is_about_are_told_from_those_that_do_not_answer(
 
 #[test]
 fn each_alert_leads_to_its_view() {
-    let away = known(&[(SurveyFault::Away(vps1()), 60, 3)]);
+    let away = known(&[(ObservedFault::Away(vps1()), 60, 3)]);
     let overview = ClusterOverview::new(refused(away, plan::QUORUM, "push"));
     let open = overview.alerts.open.iter();
     let open = open.map(|alert| (overview.known.alert_path(alert), alert.silenced));
@@ -372,7 +374,11 @@ fn each_alert_leads_to_its_view() {
 
 #[test]
 fn a_stuck_node_silences_its_other_alerts() {
-    let faults = [SurveyFault::Away, SurveyFault::Drift, SurveyFault::Stuck];
+    let faults = [
+        ObservedFault::Away,
+        ObservedFault::Drift,
+        ObservedFault::Stuck,
+    ];
     let known = known(&faults.map(|fault| (fault(vps1()), 60, 3)));
     assert_eq!(ClusterOverview::new(known.clone()).alerts.open.len(), 3);
     assert_eq!(needs(known), [(Stuck, true)]);
@@ -384,11 +390,11 @@ fn short(known: KnownCluster) -> Option<ShortStatus> {
 
 fn checked_ago(seconds: i64) -> KnownCluster {
     let mut known = known(&[]);
-    let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
+    let observation = Arc::make_mut(known.observation.nodes.as_mut().unwrap());
     let release = fixtures::release("vps1", "a", &[], Vec::new(), Vec::new());
     let state = NodeObservation::State(Box::new(fixtures::state(Some(&release))));
-    survey.facts.observed.nodes.insert(vps1(), state);
-    known.survey.health = Some(checked(&survey.facts, 1));
+    observation.facts.observed.nodes.insert(vps1(), state);
+    known.observation.health = Some(checked(&observation.facts, 1));
     known.now += SignedDuration::from_secs(seconds);
     known
 }
@@ -400,7 +406,7 @@ fn status_gives_the_age_of_a_check_and_never_relies_on_an_outdated_one() {
     assert_eq!(status.verdict, StatusVerdict::Fine);
     let (mut rolled_since, mut restarted) = (checked_ago(1), checked_ago(1));
     rolled_since.stored_last = Some(2);
-    (restarted.survey.health, restarted.survey.nodes) = (None, None);
+    (restarted.observation.health, restarted.observation.nodes) = (None, None);
     for known in [checked_ago(300), checked_ago(-300), rolled_since, restarted] {
         assert_eq!(short(known).map(|status| status.text), None);
     }
@@ -416,15 +422,18 @@ fn status_gives_the_age_of_a_check_and_never_relies_on_an_outdated_one() {
 #[test]
 fn status_fails_for_a_fault_before_its_alert_opens() {
     let verdict = |fault| short(known(&[(fault, 1, 1)])).unwrap().verdict;
-    assert_eq!(verdict(SurveyFault::Away(vps1())), StatusVerdict::Findings);
-    assert_eq!(verdict(SurveyFault::Stuck(vps1())), StatusVerdict::Stuck);
+    assert_eq!(
+        verdict(ObservedFault::Away(vps1())),
+        StatusVerdict::Findings
+    );
+    assert_eq!(verdict(ObservedFault::Stuck(vps1())), StatusVerdict::Stuck);
 }
 
 #[test]
 fn single_points_add_a_line_and_change_no_verdict() {
     let mut known = checked_ago(40);
     let before = short(known.clone()).unwrap().text;
-    known.survey.single_points = Some(Arc::new("One node.".into()));
+    known.observation.single_points = Some(Arc::new("One node.".into()));
     let status = short(known).unwrap();
     assert_eq!(status.text, before.replace("Checked", "One node.\nChecked"));
     assert_eq!(status.verdict, StatusVerdict::Fine);
@@ -453,7 +462,7 @@ fn rolled_back(known: KnownCluster) -> KnownCluster {
 #[test]
 fn a_lost_node_comes_before_an_earlier_rollback() {
     for checks in [1, 3] {
-        let mut known = rolled_back(known(&[(SurveyFault::Away(vps1()), 10, checks)]));
+        let mut known = rolled_back(known(&[(ObservedFault::Away(vps1()), 10, checks)]));
         let first = |known: &KnownCluster| {
             let overview = ClusterOverview::new(known.clone());
             headline(&overview).message.headline.plain()
@@ -466,7 +475,7 @@ fn a_lost_node_comes_before_an_earlier_rollback() {
 
 #[test]
 fn a_worker_that_has_restarted_knows_that_a_node_is_back() {
-    let mut known = known(&[(SurveyFault::Away(vps1()), 10, 3)]);
+    let mut known = known(&[(ObservedFault::Away(vps1()), 10, 3)]);
     let recovery = |known: &KnownCluster| {
         let mut alerts = ClusterOverview::new(known.clone()).alerts;
         alerts.recoveries.remove(&NodeAway.about("vps1"))
@@ -475,7 +484,7 @@ fn a_worker_that_has_restarted_knows_that_a_node_is_back() {
     let mut facts = known.nodes().unwrap().facts.clone();
     let state = NodeObservation::State(Box::new(fixtures::state(None)));
     facts.observed.nodes.insert(vps1(), state);
-    known.survey.health = Some(checked(&facts, 1));
+    known.observation.health = Some(checked(&facts, 1));
     assert_eq!(recovery(&known).unwrap(), "vps1 is reachable again.");
 }
 
@@ -493,9 +502,9 @@ fn a_rollback_that_left_a_node_empty_comes_before_the_outage() {
         (first.alert.unwrap().key.kind, first.mark)
     };
     assert_eq!(first(&known), (AlertKind::SiteDown, StateMark::Stop));
-    let survey = Arc::make_mut(known.survey.nodes.as_mut().unwrap());
+    let observation = Arc::make_mut(known.observation.nodes.as_mut().unwrap());
     let empty = NodeObservation::State(Box::new(fixtures::state(None)));
-    survey.facts.observed.nodes.insert(vps1(), empty);
+    observation.facts.observed.nodes.insert(vps1(), empty);
     assert_eq!(first(&known), (AlertKind::RolledBack, StateMark::Stop));
 }
 

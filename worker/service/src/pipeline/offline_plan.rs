@@ -57,7 +57,7 @@ fn assumed_state(release: &Release, now: Timestamp) -> NodeState {
         holder: String::new(),
         current: Some(release.meta.clone()),
         previous: None,
-        attempt: None,
+        latest_turn: None,
         standing: None,
         drift: BTreeMap::new(),
         rolled_back: Vec::new(),

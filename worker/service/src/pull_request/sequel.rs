@@ -15,7 +15,7 @@ use crate::deploy::unresolved::{UnresolvedRolls, culprit, is_good};
 impl<F, P> PullRequestHandler<F, P> {
     pub(super) fn is_deploying(&self, report: &Report) -> bool {
         self.live
-            .surveys()
+            .observations()
             .progress(&self.cluster)
             .is_unsettled(report)
     }

@@ -204,7 +204,7 @@ pub(super) fn fits(permit: &RollPermit, plan: &Plan) -> Result<(), RollError> {
     })
 }
 
-/// Random, so that a worker can only confirm attempts whose token it was given.
+/// Random, so that a worker can only confirm turns whose token it was given.
 pub(super) fn tokens(plan: &Plan) -> BTreeMap<NodeName, String> {
     let token = |node: &NodeName| {
         let random = uuid::Uuid::new_v4().simple();

@@ -10,7 +10,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_adapters::ports::{CheckOutput, Fence, NodeError, NodeWriter, Prober};
 use windlass_engine::plan::Plan;
-use windlass_engine::roll::{AttemptStatus, Hold, RollEvent, RollStep, TurnAction, attempt_status};
+use windlass_engine::roll::{
+    Hold, RollEvent, RollStep, TurnAction, TurnRecordStatus, turn_record_status,
+};
 use windlass_model::codes::nodes::{HOST_KEY, NODE_REFUSED, STEP_FAILED, STUCK, UNREACHABLE};
 use windlass_model::finding::{Finding, Findings};
 use windlass_model::ids::NodeName;
@@ -76,10 +78,10 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 waits,
             } => self.go_back(node, &reason, waits).await,
             RollStep::Hold(hold) => self.watch_gates(hold).await,
-            RollStep::Survey(survey) => self.survey(survey).await,
+            RollStep::Precheck(precheck) => self.precheck(precheck).await,
             RollStep::Ask { node, not_before } => {
                 self.clock.sleep_until(not_before).await;
-                self.query_attempt(node).await
+                self.query_turn(node).await
             }
             RollStep::Record(event) => event,
             // The roll's loop ends here and never passes it on.
@@ -211,21 +213,21 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 
     /// Claims the node in order to ask it: the answer stays true, because the node then refuses all
     /// workers with a lower fence.
-    async fn query_attempt(&self, node: NodeName) -> RollEvent {
+    async fn query_turn(&self, node: NodeName) -> RollEvent {
         let fence = &self.fence;
         match self.nodes.claim(fence, &node).await {
             Ok(claimed) => {
                 let token = self.token(&node);
-                let fate = attempt_status(&claimed.state, fence.number, &fence.holder, token);
+                let fate = turn_record_status(&claimed.state, fence.number, &fence.holder, token);
                 RollEvent::Learned { node, fate }
             }
             Err(NodeError::Fenced { why, .. }) => RollEvent::Learned {
                 node,
-                fate: AttemptStatus::Fenced { message: why },
+                fate: TurnRecordStatus::Fenced { message: why },
             },
             Err(NodeError::Refused { .. }) if self.is_busy(&node).await => RollEvent::Learned {
                 node,
-                fate: AttemptStatus::Busy,
+                fate: TurnRecordStatus::Busy,
             },
             // An application's release changes no host key, so the machine of this turn is gone.
             Err(NodeError::HostKey { .. }) if self.plan.application_roll.is_some() => {
@@ -242,7 +244,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     async fn is_busy(&self, node: &NodeName) -> bool {
         let (fence, token) = (&self.fence, self.token(node));
         self.nodes.glance(node).await.is_ok_and(|state| {
-            attempt_status(&state, fence.number, &fence.holder, token) == AttemptStatus::Busy
+            turn_record_status(&state, fence.number, &fence.holder, token) == TurnRecordStatus::Busy
         })
     }
 }

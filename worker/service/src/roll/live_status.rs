@@ -13,7 +13,7 @@ use windlass_engine::roll::JournalEntry;
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_report::report::progress;
 
-use super::cluster_survey::SurveyCache;
+use super::cluster_observation::ObservationCache;
 use super::trace::RollTrace;
 use crate::announced_pushes::AnnouncedPushes;
 use crate::periodic::TaskSuccesses;
@@ -25,7 +25,7 @@ const KEPT: usize = 50;
 pub struct LiveStatus {
     rolls: Arc<Mutex<BTreeMap<ClusterName, LiveRoll>>>,
     traces: Arc<Mutex<BTreeMap<ClusterName, Traces>>>,
-    surveys: SurveyCache,
+    observations: ObservationCache,
     pub(crate) tasks: TaskSuccesses,
     pub(crate) pushes: AnnouncedPushes,
 }
@@ -124,14 +124,14 @@ impl LiveStatus {
     }
 
     /// How the clusters were found between rolls.
-    pub fn surveys(&self) -> &SurveyCache {
-        &self.surveys
+    pub fn observations(&self) -> &ObservationCache {
+        &self.observations
     }
 
-    /// Another number means that a roll or a survey has gone on.
+    /// Another number means that a roll has gone on, or an observation has changed.
     pub fn version(&self, cluster: &ClusterName) -> u64 {
         let of_rolls = self.traces.lock().get(cluster).map_or(0, |own| own.version);
-        of_rolls + self.surveys.get(cluster).version
+        of_rolls + self.observations.get(cluster).version
     }
 
     fn change_traces(&self, cluster: &ClusterName, change: impl FnOnce(&mut Traces)) {

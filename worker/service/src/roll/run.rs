@@ -97,12 +97,12 @@ where
         }
     }
 
-    /// Runs the steps that touch no node: staging, checks and the first survey.
+    /// Runs the steps that touch no node: staging, checks and the first precheck.
     pub(super) async fn stage(mut self) -> Result<RollState, RollError> {
         let is_staging = |step: &RollStep| {
             matches!(
                 step,
-                RollStep::Stage { .. } | RollStep::Check { .. } | RollStep::Survey(_)
+                RollStep::Stage { .. } | RollStep::Check { .. } | RollStep::Precheck(_)
             )
         };
         loop {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_adapters::ports::{Fence, NodeError, NodeWriter};
 use windlass_engine::members::AnswerWord;
-use windlass_engine::observed::{Attempt, Observed};
+use windlass_engine::observed::{Observed, TurnRecord};
 use windlass_engine::outcome::{Outcome, StuckNode};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
@@ -47,9 +47,9 @@ pub fn members(observed: &Observed, wanted: &BTreeSet<NodeName>) -> Members {
 
 impl<N: NodeWriter> TakeBack<'_, N> {
     /// Returns whether the node went back.
-    pub async fn turn(&mut self, node: &NodeName, attempt: &Attempt) -> bool {
+    pub async fn turn(&mut self, node: &NodeName, turn: &TurnRecord) -> bool {
         if let Some(other) = absent_fellow(self.nodes, &self.members, node).await
-            && !spares_members(self.nodes, &self.members, node, attempt).await
+            && !spares_members(self.nodes, &self.members, node, turn).await
         {
             let mend =
                 format!("bring {other} up, or take the risk with `windlass rollback {node}`");
@@ -60,7 +60,7 @@ impl<N: NodeWriter> TakeBack<'_, N> {
             );
             return false;
         }
-        let (nodes, token) = (self.nodes, &attempt.token);
+        let (nodes, token) = (self.nodes, &turn.token);
         if let Err(error) = nodes.rollback(&self.fence, token, node, BY_A_PERSON).await {
             let mend = format!("fix that on {node}, then run `windlass rollback {node}` again");
             self.keeps(node, reason(&error), mend);
@@ -111,9 +111,9 @@ async fn spares_members<N: NodeWriter>(
     nodes: &N,
     members: &Members,
     node: &NodeName,
-    attempt: &Attempt,
+    turn: &TurnRecord,
 ) -> bool {
-    let (Some(base), target) = (attempt.base, attempt.target) else {
+    let (Some(base), target) = (turn.base, turn.target) else {
         return false;
     };
     let script = format!(

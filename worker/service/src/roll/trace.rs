@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use windlass_engine::plan::Plan;
-use windlass_engine::roll::{AttemptStatus, JournalEntry, RollEvent, TurnAction};
+use windlass_engine::roll::{JournalEntry, RollEvent, TurnAction, TurnRecordStatus};
 use windlass_model::ids::NodeName;
 use windlass_report::report::message::Text;
 use windlass_report::report::progress;
@@ -158,19 +158,19 @@ fn stand(event: &RollEvent) -> Option<TraceStand> {
         RollEvent::Begun { .. } => TraceStand::InTurn,
         RollEvent::Done { act: Confirm, .. }
         | RollEvent::Learned {
-            fate: AttemptStatus::Confirmed,
+            fate: TurnRecordStatus::Confirmed,
             ..
         } => TraceStand::Done,
         RollEvent::Done { act: Rollback, .. }
         | RollEvent::Learned {
-            fate: AttemptStatus::WentBack { .. },
+            fate: TurnRecordStatus::WentBack { .. },
             ..
         } => TraceStand::Back,
         RollEvent::Stuck { .. }
         | RollEvent::GivenUp { .. }
         | RollEvent::Failed { act: Rollback, .. }
         | RollEvent::Learned {
-            fate: AttemptStatus::Stuck { .. },
+            fate: TurnRecordStatus::Stuck { .. },
             ..
         } => TraceStand::Stuck,
         _ => return None,
@@ -191,7 +191,7 @@ fn is_step(event: &RollEvent) -> bool {
 fn is_failure(event: &RollEvent) -> bool {
     match event {
         RollEvent::Learned { .. } => stand(event) == Some(TraceStand::Stuck),
-        RollEvent::Done { .. } | RollEvent::Surveyed { .. } => false,
+        RollEvent::Done { .. } | RollEvent::Prechecked { .. } => false,
         _ => true,
     }
 }

@@ -67,7 +67,7 @@ impl<'a> SummaryResponse<'a> {
     fn of(clusters: &'a [ClusterOverview]) -> Option<Self> {
         let tables: BTreeMap<_, _> = clusters
             .iter()
-            .map(|it| (&it.known.cluster, &*it.known.survey.applications))
+            .map(|it| (&it.known.cluster, &*it.known.observation.applications))
             .filter(|(_, table)| !table.is_empty())
             .collect_map();
         let sum = |count: fn(&ApplicationTable) -> usize| {

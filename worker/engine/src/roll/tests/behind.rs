@@ -122,7 +122,7 @@ fn a_gate_counts_from_the_turn_of_its_origin_and_is_reported_if_that_is_skipped(
     let plan = fixture.plan();
     assert!(is_reported(&plan) && !plan.findings.has_errors());
     let steps = Roll::new(plan.clone()).next();
-    assert!(!steps.iter().any(|it| matches!(it, RollStep::Survey(_))));
+    assert!(!steps.iter().any(|it| matches!(it, RollStep::Precheck(_))));
     let mut roll = staged(plan);
     roll.turn_until("a", TurnAction::Gates);
     assert_eq!(roll.hold().gates, []);
@@ -230,7 +230,7 @@ fn lost_behind_a() -> Roll {
 #[test]
 fn a_lost_node_is_queried_again_after_its_jump_node_rolled_back() {
     let mut roll = lost_behind_a();
-    let (node, fate) = (node("b"), AttemptStatus::Untouched);
+    let (node, fate) = (node("b"), TurnRecordStatus::Untouched);
     roll.note(RollEvent::Learned { node, fate }).unwrap();
     roll.act("b", TurnAction::Rollback);
     let steps = roll.next();

@@ -2,7 +2,7 @@
 //! are published, confirmed, acknowledged and redelivered. At every step any worker may continue,
 //! die, or lose its message to another one without knowing (it was stopped, or its connection
 //! failed), may notice a newer commit for which the policy stops the roll, and a node may go back
-//! by itself. `next`, `apply`, `attempt_status` and `standing` are the real ones.
+//! by itself. `next`, `apply`, `turn_record_status` and `standing` are the real ones.
 //!
 //! In every state that can be reached: no node is changed twice by one turn; a node accepts no
 //! command from a worker that was overtaken; the roll is never lost; and the end can still be
@@ -15,7 +15,7 @@ use windlass_model::ids::NodeName;
 use super::message::{Case, Node, plan};
 use super::start::EVENT;
 use super::system::{Net, Wrong};
-use crate::observed::AttemptPhase;
+use crate::observed::TurnRecordPhase;
 use crate::outcome::Outcome;
 
 const GOOD: Case = Case {
@@ -80,13 +80,13 @@ fn check_end(net: &Net) -> Result<(), Wrong> {
     if net.told.iter().any(|other| other.word() != outcome.word()) {
         return Err(net.wrong("two outcomes"));
     }
-    let old = [AttemptPhase::RolledBack, AttemptPhase::Staged];
+    let old = [TurnRecordPhase::RolledBack, TurnRecordPhase::Staged];
     let as_reported = |(name, node): (&NodeName, &Node)| match outcome {
         // The roll that took over corrects the nodes that are left, or they go back by themselves.
         Outcome::Overtaken { by, nodes, .. } if by == EVENT && !nodes.contains(name) => true,
-        Outcome::RolledOut { .. } => node.sim.phase() == AttemptPhase::Confirmed,
+        Outcome::RolledOut { .. } => node.sim.phase() == TurnRecordPhase::Confirmed,
         Outcome::Overtaken { nodes, .. } if nodes.contains(name) => {
-            node.sim.phase() == AttemptPhase::Confirmed
+            node.sim.phase() == TurnRecordPhase::Confirmed
         }
         _ => old.contains(&node.sim.phase()),
     };

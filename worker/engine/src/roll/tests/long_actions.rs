@@ -33,7 +33,7 @@ fn stays_busy(roll: &mut Roll, minutes: i64) {
     for _ in 0..minutes {
         wait(roll, 1);
         assert!(matches!(roll.next()[..], [RollStep::Ask { .. }]));
-        let (node, fate) = (node("a"), AttemptStatus::Busy);
+        let (node, fate) = (node("a"), TurnRecordStatus::Busy);
         roll.note(RollEvent::Learned { node, fate }).unwrap();
     }
 }
@@ -58,7 +58,7 @@ fn actions_may_outlast_the_progress_deadline() {
 fn a_lost_connection_does_not_fail_a_long_action() {
     let mut roll = disconnected();
     stays_busy(&mut roll, 300);
-    let (node, fate) = (node("a"), AttemptStatus::Activated);
+    let (node, fate) = (node("a"), TurnRecordStatus::Activated);
     roll.note(RollEvent::Learned { node, fate }).unwrap();
     assert_eq!(roll.acts(), [("a".into(), Some(TurnAction::Extend))]);
 }

@@ -47,15 +47,15 @@ pub(super) struct Case {
 }
 
 impl Case {
-    pub(super) fn look(self, plan: &Plan, survey: &Survey) -> RollEvent {
-        let fails = |node: &NodeName| self.ailing && survey.is_first && node.as_str() == "b";
-        let seen = survey.gates.iter().map(|(node, _)| {
+    pub(super) fn look(self, plan: &Plan, precheck: &GatePrecheck) -> RollEvent {
+        let fails = |node: &NodeName| self.ailing && precheck.is_first && node.as_str() == "b";
+        let seen = precheck.gates.iter().map(|(node, _)| {
             Some(ProbeResult {
                 ok: !fails(node),
                 seen: "503".to_owned(),
             })
         });
-        survey.judge(plan, &seen.collect::<Vec<_>>())
+        precheck.judge(plan, &seen.collect::<Vec<_>>())
     }
 }
 

@@ -5,7 +5,7 @@ use windlass_model::codes::nodes::UNREACHABLE;
 use windlass_model::finding::Finding;
 use windlass_model::ids::{Digest, NodeName};
 
-use crate::observed::{Attempt, AttemptPhase, NodeState};
+use crate::observed::{NodeState, TurnRecord, TurnRecordPhase};
 use crate::roll::{RollEvent, RollStep, TurnAction};
 
 /// A node, as far as a roll can see it.
@@ -13,7 +13,7 @@ use crate::roll::{RollEvent, RollStep, TurnAction};
 pub(super) struct Sim {
     pub(super) state: NodeState,
     drained: bool,
-    deadman: Option<Timestamp>,
+    rollback_timer: Option<Timestamp>,
     pub(super) cut_until: Timestamp,
 }
 
@@ -22,39 +22,39 @@ impl Sim {
         Self {
             state,
             drained: false,
-            deadman: None,
+            rollback_timer: None,
             cut_until: Timestamp::MIN,
         }
     }
 
-    pub(super) fn phase(&self) -> AttemptPhase {
-        let attempt = self.state.attempt.as_ref();
-        attempt.map_or(AttemptPhase::RolledBack, |attempt| attempt.phase)
+    pub(super) fn phase(&self) -> TurnRecordPhase {
+        let turn = self.state.latest_turn.as_ref();
+        turn.map_or(TurnRecordPhase::RolledBack, |turn| turn.phase)
     }
 
-    fn set(&mut self, phase: AttemptPhase) {
-        if let Some(attempt) = &mut self.state.attempt {
-            attempt.phase = phase;
+    fn set(&mut self, phase: TurnRecordPhase) {
+        if let Some(turn) = &mut self.state.latest_turn {
+            turn.phase = phase;
         }
-        if phase != AttemptPhase::Activated {
-            self.deadman = None;
+        if phase != TurnRecordPhase::Activated {
+            self.rollback_timer = None;
         }
     }
 
     fn go_back(&mut self) {
-        self.set(AttemptPhase::RolledBack);
+        self.set(TurnRecordPhase::RolledBack);
         self.drained = false;
     }
 
     pub(super) fn tick(&mut self, now: Timestamp) {
-        if self.deadman.is_some_and(|at| at <= now) {
+        if self.rollback_timer.is_some_and(|at| at <= now) {
             self.go_back();
         }
     }
 
     /// In the middle: neither in rotation with the old release nor confirmed with the new one.
     pub(super) fn is_between(&self) -> bool {
-        self.drained || self.phase() == AttemptPhase::Activated
+        self.drained || self.phase() == TurnRecordPhase::Activated
     }
 }
 
@@ -81,7 +81,7 @@ pub(super) fn refused(node: NodeName) -> RollEvent {
     }
 }
 
-/// For how many seconds a step arms the dead-man.
+/// For how many seconds a step arms the rollback timer.
 fn armed_for(step: &RollStep) -> u32 {
     match step {
         RollStep::Activate { seconds, .. } | RollStep::Extend { seconds, .. } => *seconds,
@@ -98,7 +98,7 @@ pub(super) fn do_it(
     token: &str,
     now: Timestamp,
 ) -> RollEvent {
-    use AttemptPhase::{Activated, Confirmed, RolledBack, Staged, Stuck};
+    use TurnRecordPhase::{Activated, Confirmed, RolledBack, Staged, Stuck};
     let node = step.node().unwrap().clone();
     let fails = (180..=200).contains(&choice);
     let declined = |node| RollEvent::Declined {
@@ -109,7 +109,7 @@ pub(super) fn do_it(
     match (act, sim.phase()) {
         (TurnAction::Stage, RolledBack) if fails => return refused(node),
         (TurnAction::Stage, RolledBack) => {
-            sim.state.attempt = Some(Attempt {
+            sim.state.latest_turn = Some(TurnRecord {
                 token: token.to_owned(),
                 fence: 7,
                 base: None,
@@ -133,7 +133,7 @@ pub(super) fn do_it(
         }
         (TurnAction::Activate | TurnAction::Extend, Staged | Activated) => {
             sim.set(Activated);
-            sim.deadman = Some(now.saturating_add(seconds(armed_for(step))).unwrap());
+            sim.rollback_timer = Some(now.saturating_add(seconds(armed_for(step))).unwrap());
         }
         (TurnAction::Undrain, _) if fails => return failed(&node, act, None),
         (TurnAction::Undrain, _) => sim.drained = false,
@@ -146,10 +146,10 @@ pub(super) fn do_it(
         }
         (TurnAction::Rollback, _) => {
             sim.go_back();
-            if let (RollStep::Rollback { reason, .. }, Some(attempt)) =
-                (step, &mut sim.state.attempt)
+            if let (RollStep::Rollback { reason, .. }, Some(turn)) =
+                (step, &mut sim.state.latest_turn)
             {
-                attempt.reason.clone_from(reason);
+                turn.reason.clone_from(reason);
             }
         }
         (TurnAction::Activate | TurnAction::Extend | TurnAction::Confirm, RolledBack | Stuck) => {

@@ -13,7 +13,7 @@ use windlass_model::model::{OnFailure, OnNewerCommit, Wave};
 use windlass_model::yaml::At;
 
 use super::node::{Sim, do_it, failed, refused, seconds};
-use crate::observed::AttemptPhase;
+use crate::observed::TurnRecordPhase;
 use crate::outcome::Outcome;
 use crate::plan::Plan;
 use crate::plan::fixtures::{PlanFixture, bundle, component, gate, now, policy, release, state};
@@ -167,7 +167,7 @@ impl Search {
     }
 
     /// Some gates, or all, have failed already, with an answer or without.
-    fn look(&mut self, survey: &Survey) -> RollEvent {
+    fn look(&mut self, precheck: &GatePrecheck) -> RollEvent {
         self.pass(seconds(1));
         let choice = self.choose();
         let fails = |index: usize| match choice {
@@ -180,9 +180,9 @@ impl Search {
             let (ok, seen) = (!fails(index), words.to_owned());
             Some(ProbeResult { ok, seen })
         };
-        let seen: Vec<_> = (0..survey.gates.len()).map(seen).collect();
-        let event = survey.judge(&self.plan, &seen);
-        if let RollEvent::Surveyed { failing, .. } = &event {
+        let seen: Vec<_> = (0..precheck.gates.len()).map(seen).collect();
+        let event = precheck.judge(&self.plan, &seen);
+        if let RollEvent::Prechecked { failing, .. } = &event {
             self.failing.clone_from(failing);
         }
         event
@@ -204,8 +204,8 @@ impl Search {
     }
 
     fn perform(&mut self, step: &RollStep) -> RollEvent {
-        if let RollStep::Survey(survey) = step {
-            return self.look(survey);
+        if let RollStep::Precheck(precheck) = step {
+            return self.look(precheck);
         }
         if let RollStep::Hold(hold) = step {
             self.check_gates(hold);
@@ -228,7 +228,7 @@ impl Search {
             if now < sim.cut_until || choice > 230 {
                 return RollEvent::NoAnswer { node, message };
             }
-            let fate = attempt_status(&sim.state, 7, &holder, &token);
+            let fate = turn_record_status(&sim.state, 7, &holder, &token);
             return RollEvent::Learned { node, fate };
         };
         if act.only_looks() {
@@ -280,7 +280,7 @@ impl Search {
         let new: Vec<&NodeName> = self
             .sims
             .iter()
-            .filter(|(_, sim)| sim.phase() == AttemptPhase::Confirmed)
+            .filter(|(_, sim)| sim.phase() == TurnRecordPhase::Confirmed)
             .map(|(name, _)| name)
             .collect();
         match outcome {

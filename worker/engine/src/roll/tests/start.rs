@@ -11,7 +11,7 @@ use windlass_model::ids::NodeName;
 use super::message::{Case, Doing, Log, Message, Node, enter, held, holder};
 use super::node::{Sim, do_it};
 use super::system::{Net, Queued};
-use crate::observed::AttemptPhase;
+use crate::observed::TurnRecordPhase;
 use crate::outcome::Outcome;
 use crate::plan::Plan;
 use crate::plan::fixtures::{now, state};
@@ -115,10 +115,10 @@ impl Net {
         let mut waiting = self.nodes.keys();
         let next = waiting.find(|node| log.state.place(node) < TurnPhase::Ready);
         let Some(node) = next.cloned() else {
-            if let [RollStep::Survey(survey)] =
+            if let [RollStep::Precheck(precheck)] =
                 crate::roll::next(plan, &log.state, now()).as_slice()
             {
-                log.note(plan, case.look(plan, survey));
+                log.note(plan, case.look(plan, precheck));
             }
             let (turn, log) = (1, Rc::new(log));
             return Doing::Publish(Message { turn, log });
@@ -179,7 +179,7 @@ impl Net {
         let (fence, _) = self.highest();
         let mut log = Log::new(plan);
         log.state.fence = fence;
-        let done = |node: &&NodeName| self.nodes[*node].sim.phase() == AttemptPhase::Confirmed;
+        let done = |node: &&NodeName| self.nodes[*node].sim.phase() == TurnRecordPhase::Confirmed;
         let (nodes, left) = self.nodes.keys().partition(done);
         let owned = |nodes: Vec<&NodeName>| nodes.into_iter().cloned().collect();
         let mut then = self.clone();

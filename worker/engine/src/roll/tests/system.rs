@@ -11,7 +11,7 @@ use windlass_model::ids::NodeName;
 
 use super::message::{Case, Doing, Log, Message, Node, enter, held, holder, stands, turn_id};
 use super::node::{do_it, failed};
-use crate::observed::AttemptPhase;
+use crate::observed::TurnRecordPhase;
 use crate::outcome::Outcome;
 use crate::plan::Plan;
 use crate::plan::fixtures::now;
@@ -92,7 +92,7 @@ impl Net {
         for node in self.nodes.keys().filter(|_| self.deadmen > 0) {
             let mut then = self.clone();
             let sim = &mut then.nodes.get_mut(node).unwrap().sim;
-            if sim.phase() == AttemptPhase::Activated {
+            if sim.phase() == TurnRecordPhase::Activated {
                 sim.tick(Timestamp::MAX);
                 then.deadmen -= 1;
                 all.push(then);
@@ -348,8 +348,8 @@ impl Net {
         if let RollStep::Record(event) = step {
             return Ok((event.clone(), false));
         }
-        if let RollStep::Survey(survey) = step {
-            return Ok((case.look(plan, survey), false));
+        if let RollStep::Precheck(precheck) = step {
+            return Ok((case.look(plan, precheck), false));
         }
         let node = step.node().unwrap().clone();
         if let Some(act) = step.act().filter(|act| act.only_looks()) {
@@ -372,12 +372,12 @@ impl Net {
             return Err(self.wrong("a node took an order from who was overtaken"));
         }
         let Some(act) = step.act() else {
-            let fate = attempt_status(&sim.state, fence, holder, &token);
+            let fate = turn_record_status(&sim.state, fence, holder, &token);
             return Ok((RollEvent::Learned { node, fate }, true));
         };
         let before = sim.phase();
         let event = do_it(sim, step, act, 0, &token, now());
-        if before == AttemptPhase::Staged && sim.phase() == AttemptPhase::Activated {
+        if before == TurnRecordPhase::Staged && sim.phase() == TurnRecordPhase::Activated {
             *activations += 1;
         }
         if *activations > 1 {

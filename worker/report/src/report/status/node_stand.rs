@@ -1,6 +1,6 @@
 //! How a node stands, with what must be said of it.
 
-use windlass_engine::observed::{AttemptPhase, NodeObservation, NodeState};
+use windlass_engine::observed::{NodeObservation, NodeState, TurnRecordPhase};
 use windlass_model::ids::NodeName;
 
 /// What follows the reason why a node did not answer.
@@ -48,11 +48,11 @@ impl<'a> NodeStand<'a> {
     }
 
     fn of_state(state: &'a NodeState) -> Self {
-        let attempt = state.attempt.as_ref();
-        match attempt.map(|attempt| (attempt.phase, attempt.reason.as_str())) {
-            Some((AttemptPhase::Stuck, reason)) => Self::Stuck(reason),
-            Some((AttemptPhase::Activating | AttemptPhase::Activated, _)) => Self::InTurn,
-            Some((AttemptPhase::RollingBack, _)) => Self::GoingBack,
+        let turn = state.latest_turn.as_ref();
+        match turn.map(|turn| (turn.phase, turn.reason.as_str())) {
+            Some((TurnRecordPhase::Stuck, reason)) => Self::Stuck(reason),
+            Some((TurnRecordPhase::Activating | TurnRecordPhase::Activated, _)) => Self::InTurn,
+            Some((TurnRecordPhase::RollingBack, _)) => Self::GoingBack,
             _ if !state.drift.is_empty() => Self::Changed(state.drift.len()),
             _ if state.current.is_none() => Self::Empty,
             _ => Self::Well,

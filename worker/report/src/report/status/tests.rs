@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use windlass_engine::observed::{Attempt, AttemptPhase, DriftKind, Observed};
+use windlass_engine::observed::{DriftKind, Observed, TurnRecord, TurnRecordPhase};
 use windlass_engine::plan::fixtures::{node, path, release, state};
 use windlass_model::ids::Digest;
 
@@ -74,8 +74,8 @@ fn changed(
     }
 }
 
-fn turn(phase: AttemptPhase, reason: &str) -> Option<Attempt> {
-    Some(Attempt {
+fn turn(phase: TurnRecordPhase, reason: &str) -> Option<TurnRecord> {
+    Some(TurnRecord {
         token: "t".to_owned(),
         fence: 7000,
         base: None,
@@ -112,7 +112,7 @@ fn with(change: impl FnOnce(&mut ClusterFacts)) -> ClusterFacts {
 fn a_cluster_that_needs_little() {
     let in_turn = with(|facts| {
         changed(facts, "vps1", |state| {
-            state.attempt = turn(AttemptPhase::Activated, "")
+            state.latest_turn = turn(TurnRecordPhase::Activated, "")
         });
         facts.unfinished = Some((NEW.to_owned(), "Add the blog".to_owned()));
     });
@@ -154,7 +154,7 @@ fn a_cluster_that_needs_a_person() {
     let stuck = with(|facts| {
         let reason = "rollback: tar: keep.tar: Cannot open: No such file or directory";
         changed(facts, "vps1", |state| {
-            state.attempt = turn(AttemptPhase::Stuck, reason)
+            state.latest_turn = turn(TurnRecordPhase::Stuck, reason)
         });
     });
     let down = with(|facts| {
@@ -246,7 +246,7 @@ fn a_roll_that_went_back_comes_first() {
     let reason = "haproxy: http://shop.example.org/ on vps1: vps1: 503 Service Unavailable";
     let by_others = with(|facts| {
         changed(facts, "vps1", |state| {
-            state.attempt = turn(AttemptPhase::RolledBack, reason)
+            state.latest_turn = turn(TurnRecordPhase::RolledBack, reason)
         });
     });
     let cases = [("by this machine", told), ("by another", by_others)];
@@ -257,7 +257,7 @@ fn a_roll_that_went_back_comes_first() {
     ] {
         let facts = with(|facts| {
             changed(facts, "vps1", |state| {
-                state.attempt = turn(AttemptPhase::RolledBack, ended_by_hand);
+                state.latest_turn = turn(TurnRecordPhase::RolledBack, ended_by_hand);
             });
         });
         assert_eq!(message(&facts).level, Level::Fine, "{ended_by_hand}");

@@ -1,7 +1,7 @@
 //! Why the last roll went back, from what the nodes say. Whoever asks may not have rolled, and then
 //! knows no outcome.
 
-use windlass_engine::observed::{Attempt, AttemptPhase, NodeState, Observed};
+use windlass_engine::observed::{NodeState, Observed, TurnRecord, TurnRecordPhase};
 use windlass_engine::outcome::RollFailure;
 use windlass_engine::roll::TurnAction;
 use windlass_model::fence::generation;
@@ -27,12 +27,12 @@ pub(super) fn cause_steps(observed: &Observed) -> Vec<Step> {
 }
 
 fn reasons(observed: &Observed) -> impl Iterator<Item = RollbackReason<'_>> {
-    let attempts = || observed.states().filter_map(changed);
-    let last = attempts().map(|attempt| generation(attempt.fence)).max();
-    attempts()
-        .filter(move |attempt| Some(generation(attempt.fence)) == last)
-        .filter(|attempt| attempt.phase == AttemptPhase::RolledBack)
-        .map(|attempt| RollbackReason::parse(&attempt.reason, observed.nodes.keys()))
+    let turns = || observed.states().filter_map(changed);
+    let last = turns().map(|turn| generation(turn.fence)).max();
+    turns()
+        .filter(move |turn| Some(generation(turn.fence)) == last)
+        .filter(|turn| turn.phase == TurnRecordPhase::RolledBack)
+        .map(|turn| RollbackReason::parse(&turn.reason, observed.nodes.keys()))
 }
 
 fn sentence(reason: RollbackReason<'_>) -> Option<Text> {
@@ -66,8 +66,8 @@ fn sentence(reason: RollbackReason<'_>) -> Option<Text> {
     }
 }
 
-/// The latest attempt that changed something.
-fn changed(state: &NodeState) -> Option<&Attempt> {
-    let attempt = state.standing.as_ref().or(state.attempt.as_ref());
-    attempt.filter(|attempt| attempt.phase != AttemptPhase::Staged)
+/// The latest turn that changed something.
+fn changed(state: &NodeState) -> Option<&TurnRecord> {
+    let turn = state.standing.as_ref().or(state.latest_turn.as_ref());
+    turn.filter(|turn| turn.phase != TurnRecordPhase::Staged)
 }

@@ -60,18 +60,18 @@ impl FollowContext {
     /// Updates `status` and the alerts. `name` tells the rules of one stack apart.
     pub(super) fn show(&self, stack: &str, name: &str, obstacles: &FollowObstacles) {
         let (alert, wait) = (obstacles.alert(stack, name), obstacles.wait(stack));
-        let surveys = self.deployer.reconciler.roller.live.surveys();
-        let shown = surveys.get(&self.cluster.name);
+        let observations = self.deployer.reconciler.roller.live.observations();
+        let shown = observations.get(&self.cluster.name);
         if shown.follow_alerts.get(name) == alert.as_ref()
             && shown.follow_waits.get(name) == wait.as_ref()
         {
             return;
         }
-        surveys.change(&self.cluster.name, |survey| {
-            let alerts = Arc::make_mut(&mut survey.follow_alerts);
+        observations.change(&self.cluster.name, |observation| {
+            let alerts = Arc::make_mut(&mut observation.follow_alerts);
             alerts.remove(name);
             alerts.extend(alert.map(|alert| (name.to_owned(), alert)));
-            let waits = Arc::make_mut(&mut survey.follow_waits);
+            let waits = Arc::make_mut(&mut observation.follow_waits);
             waits.remove(name);
             waits.extend(wait.map(|wait| (name.to_owned(), wait)));
         });

@@ -56,8 +56,8 @@ pub(super) async fn of_release(
 
 /// Whether the stack's site lacks its certificate, or the worker has yet to check that after this roll.
 fn awaits_certificate(context: &FollowContext, stack: &str, report: Option<i64>) -> bool {
-    let surveys = context.deployer.reconciler.roller.live.surveys();
-    let progress = surveys.get(&context.cluster.name).progress;
+    let observations = context.deployer.reconciler.roller.live.observations();
+    let progress = observations.get(&context.cluster.name).progress;
     let is_missing = matches!(
         &progress.certificate,
         Some(AwaitedCertificate::Ordered(name) | AwaitedCertificate::Issued(name))

@@ -142,7 +142,11 @@ async fn await_release(
     while let Ok(CommitStanding::Unreleased(version)) = reading.clone() {
         let delay = awaited.delay(&version);
         let runs_ci = matches!(delay, Some(ReleaseDelay::RunningCi(_)));
-        let progress = follower.api.live.surveys().progress(&reconciler.cluster);
+        let progress = follower
+            .api
+            .live
+            .observations()
+            .progress(&reconciler.cluster);
         if runs_ci || progress.has_event {
             advanced = Instant::now();
         }

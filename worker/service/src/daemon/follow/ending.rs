@@ -35,7 +35,7 @@ pub(super) fn live(
         let text = Text::from("That newer commit contains ").join(Text::commit(commit, ""));
         message.about.insert(0, text.words("."));
     }
-    let health = known.survey.health.iter();
+    let health = known.observation.health.iter();
     let mut sites = Vec::from_iter(health.flat_map(|health| site_addresses(&health.facts)));
     if sites.len() > MOST_SITES {
         let more = sites.split_off(MOST_SITES).len();

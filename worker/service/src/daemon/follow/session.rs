@@ -93,7 +93,7 @@ impl Follower<'_> {
     ) -> Result<(Message, StatusVerdict)> {
         let (api, cluster) = (self.api, &self.deployer.reconciler.cluster);
         let seen = api.store.cluster(cluster).await?.seen;
-        let progress = api.live.surveys().progress(cluster);
+        let progress = api.live.observations().progress(cluster);
         let mut position = match self.arrival(commit).await? {
             Ok(position) => position,
             Err(message) => return Ok((message, StatusVerdict::Findings)),
@@ -107,7 +107,7 @@ impl Follower<'_> {
         let (mut read_at, mut has_woken) = (None, false);
         loop {
             let overview = ClusterOverview::read(api, cluster).await?;
-            let (known, progress) = (&overview.known, &overview.known.survey.progress);
+            let (known, progress) = (&overview.known, &overview.known.observation.progress);
             let record = &known.record;
             let state = (
                 known.stored_last,
@@ -240,7 +240,7 @@ impl Follower<'_> {
             let message = ending::off_branch(commit, head);
             return Ok(Next::End((message, StatusVerdict::Findings)));
         }
-        let is_busy = known.survey.progress.has_event || known.is_busy();
+        let is_busy = known.observation.progress.has_event || known.is_busy();
         let fate = fate::of_commit(commit, head, position.is_rolled, &position.reports);
         let nodes = (&position.releases, position.runs);
         Ok(
@@ -261,7 +261,7 @@ impl Follower<'_> {
                     self.serving(position, overview)
                 }
                 CommitFate::OnNodes | CommitFate::Pending | CommitFate::LeftOut(_) => {
-                    Next::Wait(match known.survey.broker_away {
+                    Next::Wait(match known.observation.broker_away {
                         Some(_) => "waiting for the broker, which is unreachable".to_owned(),
                         None => "waiting for the worker".to_owned(),
                     })
@@ -306,7 +306,7 @@ impl Follower<'_> {
             return Next::Wait("waiting for the worker".to_owned());
         }
         let is_old = known.fresh_nodes().is_some_and(|last| last.at < self.came);
-        if is_old && known.survey.progress.check_from < self.came {
+        if is_old && known.observation.progress.check_from < self.came {
             self.deployer
                 .change_progress(|progress| progress.check_from = self.came);
             return Next::Wait("checking that everything serves".to_owned());

@@ -62,13 +62,14 @@ impl PeriodicTask for ProgressTask {
         let known = KnownCluster::read(&self.api, cluster).await?;
         self.name_applications(&known).await?;
         self.follow_deployment(&known, now).await;
-        let has_step = known.survey.progress.has_step && known.survey.progress.began.is_some();
+        let has_step =
+            known.observation.progress.has_step && known.observation.progress.began.is_some();
         if is_remote || known.rolling.is_some() || has_step || is_deploying(&known) {
             self.idle_at = None;
             self.read_nodes(&known, is_remote, now).await?;
         } else {
             // The version does not change when an event finds its commit.
-            self.idle_at = (!known.survey.progress.has_event).then_some(version);
+            self.idle_at = (!known.observation.progress.has_event).then_some(version);
             (self.unattended, self.lines) = (None, None);
         }
         Ok(TICK)
@@ -107,7 +108,8 @@ impl ProgressTask {
     async fn name_applications(&self, known: &KnownCluster) -> anyhow::Result<()> {
         let rolling = known.rolling.as_ref().map(|roll| &roll.commit);
         let commit = rolling.or(known.record.seen.as_ref());
-        let Some(commit) = commit.filter(|it| **it != known.survey.progress.applications.0) else {
+        let Some(commit) = commit.filter(|it| **it != known.observation.progress.applications.0)
+        else {
             return Ok(());
         };
         let earlier = known.latest.iter().map(|report| &report.commit);
@@ -130,7 +132,7 @@ impl ProgressTask {
     }
 
     async fn follow_deployment(&mut self, known: &KnownCluster, now: Timestamp) {
-        let (before, seen) = (&known.survey.progress, known.stored_last.or(Some(0)));
+        let (before, seen) = (&known.observation.progress, known.stored_last.or(Some(0)));
         let is_news = before.seen != seen;
         if is_news && self.commit != known.record.rolled {
             self.begin(known).await;
@@ -171,7 +173,7 @@ impl ProgressTask {
     async fn begin(&mut self, known: &KnownCluster) {
         self.commit.clone_from(&known.record.rolled);
         let has_failed = std::mem::take(&mut self.has_failed);
-        let began = known.survey.progress.began.filter(|_| !has_failed);
+        let began = known.observation.progress.began.filter(|_| !has_failed);
         if began.is_none() {
             let reports = self.api.store.reports(Some(&known.cluster), REPORTS).await;
             let rolled = reports.into_iter().flatten().filter(has_succeeded);
@@ -200,7 +202,7 @@ impl ProgressTask {
         let Some(manager) = &self.certificates else {
             return Ok(None);
         };
-        let before = known.survey.progress.certificate.as_ref();
+        let before = known.observation.progress.certificate.as_ref();
         if before.is_some() {
             // Another worker may have the order. Without the broker, the local records must do.
             drop(tokio::time::timeout(TICK * 10, manager.refresh()).await);
@@ -224,7 +226,7 @@ impl ProgressTask {
             return Ok(None);
         };
         let views = manager.views(&picture, now).await?;
-        let progress = self.api.live.surveys().progress(&known.cluster);
+        let progress = self.api.live.observations().progress(&known.cluster);
         let is_old_failure = |view: &CertificateView| {
             let mut names = view.sites.iter().chain([&view.name]);
             let failure = view.failure.as_ref().zip(known.latest.as_ref());
@@ -272,7 +274,7 @@ impl ProgressTask {
         is_remote: bool,
         now: Timestamp,
     ) -> anyhow::Result<()> {
-        let (progress, reconciler) = (&known.survey.progress, &self.deployer.reconciler);
+        let (progress, reconciler) = (&known.observation.progress, &self.deployer.reconciler);
         // Only a commit that has passed its checks may say where the nodes are.
         let rolling = known.rolling.as_ref().map(|roll| &roll.commit);
         let Some(commit) = rolling.or(known.record.rolled.as_ref()) else {

@@ -11,7 +11,7 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ClusterName, Digest, NodeName};
 
 use super::reading::ReleaseReading;
-use crate::roll::cluster_survey::NodeSurvey;
+use crate::roll::cluster_observation::ObservedNodes;
 
 const FILE: &str = "releases";
 
@@ -65,15 +65,21 @@ impl SeenReleases {
     }
 
     /// A manual roll or rollback has no report, but the next health check shows it.
-    pub(super) fn is_outdated(&self, last: &RollStamp, survey: Option<&NodeSurvey>) -> bool {
+    pub(super) fn is_outdated(
+        &self,
+        last: &RollStamp,
+        observation: Option<&ObservedNodes>,
+    ) -> bool {
         if self.after != *last {
             return true;
         }
         if let Some(at) = self.retry_at {
             return at <= Timestamp::now();
         }
-        let newer = survey.into_iter().filter(|survey| survey.at > self.at);
-        let states = newer.flat_map(|survey| survey.facts.observed.states());
+        let newer = observation
+            .into_iter()
+            .filter(|observation| observation.at > self.at);
+        let states = newer.flat_map(|observation| observation.facts.observed.states());
         let mut releases = states.filter_map(|state| state.current.as_ref());
         releases.any(|now| {
             self.running

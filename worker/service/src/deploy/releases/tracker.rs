@@ -26,7 +26,7 @@ use super::seen::{RollStamp, SeenReleases};
 use super::summaries::summarize;
 use crate::deploy::fleet::Fleet;
 use crate::pipeline::branch::Pipeline;
-use crate::roll::cluster_survey::SurveyCache;
+use crate::roll::cluster_observation::ObservationCache;
 use crate::roll::observe;
 
 /// The source of the event with which a roll has the next one follow.
@@ -42,7 +42,7 @@ pub(crate) struct ReleaseTracker<'a, F> {
     pub(in crate::deploy) store: &'a Store,
     pub(in crate::deploy) pipeline: &'a Pipeline,
     pub(in crate::deploy) fleet: &'a F,
-    pub(in crate::deploy) surveys: &'a SurveyCache,
+    pub(in crate::deploy) observations: &'a ObservationCache,
     pub(in crate::deploy) query: &'a Mutex<()>,
 }
 
@@ -51,8 +51,8 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
     pub(crate) async fn current(&self) -> Result<ReleaseState> {
         let _alone = self.query.lock().await;
         let (last, mut seen) = (self.last_roll().await?, self.seen());
-        let survey = self.surveys.get(self.cluster).nodes;
-        let is_outdated = seen.is_outdated(&last, survey.as_deref());
+        let observation = self.observations.get(self.cluster).nodes;
+        let is_outdated = seen.is_outdated(&last, observation.as_deref());
         if is_outdated {
             let latest = self.store.reports(Some(self.cluster), 1).await?.pop();
             Box::pin(self.refresh(last, latest.as_ref(), false)).await?;
@@ -175,7 +175,7 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
     /// Gives the cluster's status the releases that are left out, each with its report.
     async fn show(&self, state: &ReleaseState, has_new_report: bool) -> Result<()> {
         let failed = Vec::from_iter(state.left_out.iter().filter(|it| !it.is_untried()));
-        let before = self.surveys.get(self.cluster).left_out;
+        let before = self.observations.get(self.cluster).left_out;
         let is_shown = before.iter().map(|(it, _)| it).eq(failed.iter().copied());
         if is_shown && (failed.is_empty() || !has_new_report) {
             return Ok(());
@@ -183,8 +183,8 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
         let reports = self.store.reports(Some(self.cluster), REPORTS).await?;
         let with_report = |it: &AppChange| (it.clone(), report_of(it, &reports).cloned());
         let shown = Arc::new(Vec::from_iter(failed.into_iter().map(with_report)));
-        self.surveys
-            .change(self.cluster, |survey| survey.left_out = shown);
+        self.observations
+            .change(self.cluster, |observation| observation.left_out = shown);
         Ok(())
     }
 }

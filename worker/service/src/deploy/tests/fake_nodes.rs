@@ -15,7 +15,7 @@ use windlass_adapters::ports::{
 };
 use windlass_engine::members::MembershipStep;
 use windlass_engine::observed::{
-    Attempt, AttemptPhase, ComponentState, Found, HeldAddresses, NodeState, StateReply,
+    ComponentState, Found, HeldAddresses, NodeState, StateReply, TurnRecord, TurnRecordPhase,
 };
 use windlass_engine::plan::Turn;
 use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
@@ -33,7 +33,7 @@ struct Node {
     current: Option<ReleaseMeta>,
     base: Option<ReleaseMeta>,
     target: Option<ReleaseMeta>,
-    attempt: Option<Attempt>,
+    latest_turn: Option<TurnRecord>,
     combination: Option<Digest>,
     rolled_back: Vec<Digest>,
     failed: Vec<Digest>,
@@ -110,8 +110,8 @@ impl Memory {
         for node in self.inside().nodes.values_mut() {
             node.current = node.target.clone();
             node.fence += 1000;
-            let attempt = node.attempt.as_mut().unwrap();
-            (attempt.phase, attempt.fence) = (AttemptPhase::Confirmed, node.fence);
+            let record = node.latest_turn.as_mut().unwrap();
+            (record.phase, record.fence) = (TurnRecordPhase::Confirmed, node.fence);
         }
     }
 
@@ -153,8 +153,8 @@ impl Memory {
         let mut inside = self.inside();
         let node = inside.nodes.get_mut(node).unwrap();
         node.base = node.current.clone();
-        let attempt = node.attempt.as_mut().unwrap();
-        (attempt.base, attempt.phase) = (Some(attempt.target), AttemptPhase::Stuck);
+        let record = node.latest_turn.as_mut().unwrap();
+        (record.base, record.phase) = (Some(record.target), TurnRecordPhase::Stuck);
     }
 
     /// As if a later version had rolled the node's release.
@@ -220,11 +220,16 @@ impl Memory {
         })
     }
 
-    fn enter(&self, name: &NodeName, fence: &Fence, phase: AttemptPhase) -> Result<(), NodeError> {
+    fn enter(
+        &self,
+        name: &NodeName,
+        fence: &Fence,
+        phase: TurnRecordPhase,
+    ) -> Result<(), NodeError> {
         self.guard(name, fence)?;
         self.on(name, |node| {
-            if let Some(attempt) = &mut node.attempt {
-                attempt.phase = phase;
+            if let Some(record) = &mut node.latest_turn {
+                record.phase = phase;
             }
         })
     }
@@ -240,7 +245,7 @@ impl NodeReader for Memory {
             holder: node.holder.clone(),
             current: node.current.clone(),
             previous: None,
-            attempt: node.attempt.clone(),
+            latest_turn: node.latest_turn.clone(),
             drift: BTreeMap::new(),
             standing: None,
             rolled_back: node.rolled_back.clone(),
@@ -334,12 +339,12 @@ impl NodeWriter for Memory {
         release: &Release,
         turn: &Turn,
     ) -> Result<(), NodeError> {
-        let attempt = Attempt {
+        let record = TurnRecord {
             token: token.to_owned(),
             fence: fence.number,
             base: turn.base,
             target: turn.target,
-            phase: AttemptPhase::Staged,
+            phase: TurnRecordPhase::Staged,
             reason: String::new(),
         };
         self.guard(&turn.node, fence)?;
@@ -348,10 +353,10 @@ impl NodeWriter for Memory {
             node.target = Some(release.meta.clone());
             let contents = release.contents.clone();
             node.contents.insert(release.meta.digest, contents);
-            node.attempt = Some(attempt);
+            node.latest_turn = Some(record);
             node.combination = turn.combination;
         })?;
-        self.enter(&turn.node, fence, AttemptPhase::Staged)
+        self.enter(&turn.node, fence, TurnRecordPhase::Staged)
     }
 
     async fn check(&self, _: &Fence, _: &str, _: &NodeName) -> Result<Vec<CheckOutput>, NodeError> {
@@ -373,7 +378,7 @@ impl NodeWriter for Memory {
         name: &NodeName,
         _: u32,
     ) -> Result<(), NodeError> {
-        self.enter(name, fence, AttemptPhase::Activated)?;
+        self.enter(name, fence, TurnRecordPhase::Activated)?;
         self.inside().activations.push(name.to_string());
         Ok(())
     }
@@ -389,7 +394,7 @@ impl NodeWriter for Memory {
             let confirmed = node.combination;
             node.failed.retain(|failed| Some(*failed) != confirmed);
         })?;
-        self.enter(name, fence, AttemptPhase::Confirmed)
+        self.enter(name, fence, TurnRecordPhase::Confirmed)
     }
 
     async fn rollback(
@@ -406,11 +411,11 @@ impl NodeWriter for Memory {
                 node.rolled_back.extend(target);
                 node.failed.extend(node.combination);
             }
-            if let Some(attempt) = &mut node.attempt {
-                attempt.reason = reason.to_owned();
+            if let Some(record) = &mut node.latest_turn {
+                record.reason = reason.to_owned();
             }
         })?;
-        self.enter(name, fence, AttemptPhase::RolledBack)
+        self.enter(name, fence, TurnRecordPhase::RolledBack)
     }
 
     async fn run(

@@ -384,8 +384,8 @@ async fn a_commit_that_no_pull_request_brought_says_how_it_was_rolled() {
 #[tokio::test]
 async fn a_merge_is_deploying_until_everything_serves() {
     let place = PullRequestFixture::new().await;
-    let (surveys, cluster) = (place.requests.live.surveys(), &place.requests.cluster);
-    surveys.change_progress(cluster, |progress| {
+    let (observations, cluster) = (place.requests.live.observations(), &place.requests.cluster);
+    observations.change_progress(cluster, |progress| {
         progress.began = Some(jiff::Timestamp::MIN)
     });
     let merge = place.rolls((SITE, "a: 1"), rolled()).await;
@@ -396,6 +396,6 @@ async fn a_merge_is_deploying_until_everything_serves() {
         "{}",
         place.comment()
     );
-    surveys.change_progress(cluster, |progress| progress.began = None);
+    observations.change_progress(cluster, |progress| progress.began = None);
     place.has_status("Success: rolled out").await;
 }

@@ -99,8 +99,8 @@ impl Button {
             }
             Self::RollBack => match api.store.latest_roll(cluster).await? {
                 Some(latest) => {
-                    let survey = api.live.surveys().get(cluster).nodes;
-                    let observed = survey.as_ref().map(|it| &it.facts.observed);
+                    let observation = api.live.observations().get(cluster).nodes;
+                    let observed = observation.as_ref().map(|it| &it.facts.observed);
                     let node = target.node.as_ref();
                     let obstacle = observed.and_then(|it| overlaid(&latest, it, node));
                     obstacle.map_or_else(|| roll_back(latest, node), Err)

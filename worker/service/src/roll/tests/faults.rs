@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use windlass_engine::observed::AttemptPhase;
+use windlass_engine::observed::TurnRecordPhase;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{OnFailure, OnNewerCommit};
 use windlass_model::gate::Probe;
@@ -46,7 +46,7 @@ async fn a_failed_gate_takes_every_node_back_and_brings_the_log() {
     assert_eq!(nodes, [node("a"), node("b")]);
     assert_eq!(
         world.phase("c"),
-        Some(AttemptPhase::Staged),
+        Some(TurnRecordPhase::Staged),
         "c was never touched"
     );
     let log = world.fleet.log();

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use tokio::sync::SetOnce;
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::store::{Store, StoreError};
-use windlass_engine::observed::{AttemptPhase, HeldAddresses, NodeState};
+use windlass_engine::observed::{HeldAddresses, NodeState, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{
     KnownGates, OnFailure, OnNewerCommit, Plan, PostponedSoaks, Timing, Turn,
@@ -202,7 +202,7 @@ impl RollFixture {
                 holder: String::new(),
                 current: Some(release(name, "old").meta),
                 previous: None,
-                attempt: None,
+                latest_turn: None,
                 drift: BTreeMap::new(),
                 standing: None,
                 rolled_back: Vec::new(),
@@ -393,10 +393,10 @@ impl RollFixture {
         );
     }
 
-    pub(super) fn phase(&self, name: &str) -> Option<AttemptPhase> {
+    pub(super) fn phase(&self, name: &str) -> Option<TurnRecordPhase> {
         let phase = |nodes: &BTreeMap<NodeName, super::node::Node>| {
-            let attempt = nodes[&node(name)].state.attempt.as_ref();
-            attempt.map(|attempt| attempt.phase)
+            let turn = nodes[&node(name)].state.latest_turn.as_ref();
+            turn.map(|turn| turn.phase)
         };
         self.fleet.look(phase)
     }

@@ -1,6 +1,6 @@
-//! Simulated nodes behind the worker's ports, with the agent's rules: the fence, one attempt at a
-//! time, verbs that may be repeated, a dead-man that reverts by its own clock. Tests choose a fault
-//! by the number of the call.
+//! Simulated nodes behind the worker's ports, with the agent's rules: the fence, one turn at a
+//! time, verbs that may be repeated, a rollback timer that reverts by its own clock. Tests choose
+//! a fault by the number of the call.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -13,7 +13,9 @@ use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter};
 use windlass_engine::members::MembershipStep;
-use windlass_engine::observed::{Attempt, AttemptPhase, DueMark, Found, NodeState, StateReply};
+use windlass_engine::observed::{
+    DueMark, Found, NodeState, StateReply, TurnRecord, TurnRecordPhase,
+};
 use windlass_engine::plan::Turn;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
 use windlass_model::model::JumpedAddress;
@@ -55,7 +57,7 @@ impl Fleet {
                 activations: 0,
                 target: None,
                 base: None,
-                deadman: None,
+                rollback_timer: None,
                 cut_until: None,
             };
             (name, node)
@@ -295,12 +297,12 @@ impl NodeWriter for Fleet {
             }
             node.base = node.state.current.clone();
             node.target = Some(release.meta.clone());
-            node.state.attempt = Some(Attempt {
+            node.state.latest_turn = Some(TurnRecord {
                 token: token.to_owned(),
                 fence: fence.number,
                 base: turn.base,
                 target: turn.target,
-                phase: AttemptPhase::Staged,
+                phase: TurnRecordPhase::Staged,
                 reason: String::new(),
             });
             Ok(())
@@ -344,13 +346,14 @@ impl NodeWriter for Fleet {
         seconds: u32,
     ) -> Result<(), NodeError> {
         self.call("activate", fence, name, |node| match mine(node, token)? {
-            AttemptPhase::Staged => {
+            TurnRecordPhase::Staged => {
                 node.activations += 1;
-                node.enter(AttemptPhase::Activated);
-                node.deadman = Some(Instant::now() + Duration::from_secs(u64::from(seconds)));
+                node.enter(TurnRecordPhase::Activated);
+                node.rollback_timer =
+                    Some(Instant::now() + Duration::from_secs(u64::from(seconds)));
                 Ok(())
             }
-            AttemptPhase::Activated | AttemptPhase::Confirmed => Ok(()),
+            TurnRecordPhase::Activated | TurnRecordPhase::Confirmed => Ok(()),
             phase => Err(format!("{phase:?}")),
         })
         .await
@@ -364,11 +367,12 @@ impl NodeWriter for Fleet {
         seconds: u32,
     ) -> Result<(), NodeError> {
         self.call("extend", fence, name, |node| match mine(node, token)? {
-            AttemptPhase::Activated => {
-                node.deadman = Some(Instant::now() + Duration::from_secs(u64::from(seconds)));
+            TurnRecordPhase::Activated => {
+                node.rollback_timer =
+                    Some(Instant::now() + Duration::from_secs(u64::from(seconds)));
                 Ok(())
             }
-            AttemptPhase::Confirmed => Ok(()),
+            TurnRecordPhase::Confirmed => Ok(()),
             phase => Err(format!("{phase:?}")),
         })
         .await
@@ -376,12 +380,12 @@ impl NodeWriter for Fleet {
 
     async fn confirm(&self, fence: &Fence, token: &str, name: &NodeName) -> Result<(), NodeError> {
         self.call("confirm", fence, name, |node| match mine(node, token)? {
-            AttemptPhase::Activated => {
-                node.enter(AttemptPhase::Confirmed);
+            TurnRecordPhase::Activated => {
+                node.enter(TurnRecordPhase::Confirmed);
                 node.state.current = node.target.clone();
                 Ok(())
             }
-            AttemptPhase::Confirmed => Ok(()),
+            TurnRecordPhase::Confirmed => Ok(()),
             phase => Err(format!("{phase:?}")),
         })
         .await

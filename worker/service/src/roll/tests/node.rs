@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 use windlass_adapters::ports::{Fence, NodeError};
-use windlass_engine::observed::{AttemptPhase, NodeState};
+use windlass_engine::observed::{NodeState, TurnRecordPhase};
 use windlass_model::ids::NodeName;
 use windlass_model::release::ReleaseMeta;
 
@@ -33,43 +33,43 @@ pub(super) struct Node {
     pub(super) activations: usize,
     pub(super) target: Option<ReleaseMeta>,
     pub(super) base: Option<ReleaseMeta>,
-    pub(super) deadman: Option<Instant>,
+    pub(super) rollback_timer: Option<Instant>,
     pub(super) cut_until: Option<Instant>,
 }
 
 impl Node {
-    pub(super) fn phase(&self) -> Option<AttemptPhase> {
-        self.state.attempt.as_ref().map(|attempt| attempt.phase)
+    pub(super) fn phase(&self) -> Option<TurnRecordPhase> {
+        self.state.latest_turn.as_ref().map(|turn| turn.phase)
     }
 
-    pub(super) fn enter(&mut self, phase: AttemptPhase) {
-        if let Some(attempt) = &mut self.state.attempt {
-            attempt.phase = phase;
+    pub(super) fn enter(&mut self, phase: TurnRecordPhase) {
+        if let Some(turn) = &mut self.state.latest_turn {
+            turn.phase = phase;
         }
-        if phase != AttemptPhase::Activated {
-            self.deadman = None;
+        if phase != TurnRecordPhase::Activated {
+            self.rollback_timer = None;
         }
     }
 
     pub(super) fn go_back(&mut self, reason: &str) {
-        if self.phase() == Some(AttemptPhase::Confirmed) {
+        if self.phase() == Some(TurnRecordPhase::Confirmed) {
             self.state.current = self.base.clone();
         }
-        self.enter(AttemptPhase::RolledBack);
+        self.enter(TurnRecordPhase::RolledBack);
         self.drained = false;
-        if let Some(attempt) = &mut self.state.attempt {
-            attempt.reason = reason.to_owned();
+        if let Some(turn) = &mut self.state.latest_turn {
+            turn.reason = reason.to_owned();
         }
     }
 
     pub(super) fn tick(&mut self) {
-        if self.deadman.is_some_and(|at| at <= Instant::now()) {
+        if self.rollback_timer.is_some_and(|at| at <= Instant::now()) {
             self.go_back("the release was not confirmed in time");
         }
     }
 
     pub(super) fn is_between(&self) -> bool {
-        self.drained || self.phase() == Some(AttemptPhase::Activated)
+        self.drained || self.phase() == Some(TurnRecordPhase::Activated)
     }
 }
 
@@ -111,9 +111,12 @@ pub(super) fn failed(node: &NodeName, step: &str) -> NodeError {
     }
 }
 
-pub(super) fn mine(node: &Node, token: &str) -> Result<AttemptPhase, String> {
-    let attempt = node.state.attempt.as_ref().filter(|a| a.token == token);
-    attempt
-        .map(|a| a.phase)
+pub(super) fn mine(node: &Node, token: &str) -> Result<TurnRecordPhase, String> {
+    let turn = node
+        .state
+        .latest_turn
+        .as_ref()
+        .filter(|it| it.token == token);
+    turn.map(|it| it.phase)
         .ok_or_else(|| "there is no such attempt".to_owned())
 }

@@ -43,8 +43,8 @@ fn assert_waits(world: &RollFixture, outcome: &Outcome, message: &str) {
     assert!(!outcome.quarantines() && failure.causes.is_empty());
     assert_eq!(TrialVerdict::of(outcome), Some(TrialVerdict::Waits));
     let reason = world.fleet.look(|nodes| {
-        let attempt = nodes[&node("a")].state.attempt.as_ref();
-        attempt.unwrap().reason.clone()
+        let turn = nodes[&node("a")].state.latest_turn.as_ref();
+        turn.unwrap().reason.clone()
     });
     assert!(RollbackReason::is_cancelled(&reason), "{reason}");
 }

@@ -29,12 +29,12 @@ pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
         let overview = ClusterOverview::read(api, cluster).await?;
         of_alerts(&mut open, cluster, &overview.alerts);
     }
-    let surveys = api.clusters.iter().filter_map(|cluster| {
-        let survey = api.live.surveys().get(cluster).nodes?;
-        Some((cluster.as_str(), survey))
+    let observations = api.clusters.iter().filter_map(|cluster| {
+        let observation = api.live.observations().get(cluster).nodes?;
+        Some((cluster.as_str(), observation))
     });
-    let surveys: Vec<_> = surveys.collect();
-    let found = surveys
+    let observations: Vec<_> = observations.collect();
+    let found = observations
         .iter()
         .map(|(name, own)| (*name, own.at, &own.facts));
     nodes::write(text, &found.collect::<Vec<_>>());

@@ -9,10 +9,12 @@ use super::exposition::Family;
 use crate::web::api::Api;
 
 pub(super) fn write(text: &mut String, api: &Api) {
-    let checks = api
-        .clusters
-        .iter()
-        .filter_map(|cluster| Some((cluster.as_str(), api.live.surveys().get(cluster).health?)));
+    let checks = api.clusters.iter().filter_map(|cluster| {
+        Some((
+            cluster.as_str(),
+            api.live.observations().get(cluster).health?,
+        ))
+    });
     let checks: Vec<_> = checks.collect();
     let help = "Sites that fail at some of the addresses that DNS hands out.";
     let mut degraded = Family::new(text, "windlass_sites_degraded", "gauge", help);

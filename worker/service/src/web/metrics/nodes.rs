@@ -1,4 +1,4 @@
-//! Nodes and sites as the last survey found them. A cluster that was not surveyed yet has no samples,
+//! Nodes and sites as the last health check found them. An unchecked cluster has no samples,
 //! because a zero would say that all is well.
 
 use jiff::Timestamp;
@@ -7,21 +7,21 @@ use windlass_report::report::status::ClusterFacts;
 
 use super::exposition::Family;
 
-/// Each survey: its cluster, its time and what it found.
-pub(super) fn write(text: &mut String, surveys: &[(&str, Timestamp, &ClusterFacts)]) {
+/// Each health check: its cluster, its time and what it found.
+pub(super) fn write(text: &mut String, observations: &[(&str, Timestamp, &ClusterFacts)]) {
     let help = "When this worker last checked the health of nodes and sites.";
     let mut asked = Family::new(text, "windlass_survey_timestamp_seconds", "gauge", help);
-    for (cluster, at, _) in surveys {
+    for (cluster, at, _) in observations {
         asked.sample(&[("cluster", cluster)], at.as_second());
     }
     let help = "Sites that are down on every node.";
     let mut down = Family::new(text, "windlass_sites_down", "gauge", help);
-    for (cluster, _, facts) in surveys {
+    for (cluster, _, facts) in observations {
         down.sample(&[("cluster", cluster)], facts.sites.down.len());
     }
     let help = "Each node with its state and the commit that it runs.";
     let mut info = Family::new(text, "windlass_node_info", "gauge", help);
-    for (cluster, _, facts) in surveys {
+    for (cluster, _, facts) in observations {
         for (node, stand) in facts.stands() {
             // A node whose files did not change still names an older commit.
             let held = facts.held.as_ref().filter(|held| held.nodes.contains(node));
@@ -39,7 +39,7 @@ pub(super) fn write(text: &mut String, surveys: &[(&str, Timestamp, &ClusterFact
     }
     let help = "Files that were changed by hand, on each node that answers.";
     let mut drifted = Family::new(text, "windlass_drifted_files", "gauge", help);
-    for (cluster, _, facts) in surveys {
+    for (cluster, _, facts) in observations {
         for node in &facts.order {
             if let Some(state) = facts.observed.state(node) {
                 let labels = [("cluster", *cluster), ("node", node.as_str())];

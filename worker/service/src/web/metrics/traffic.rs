@@ -9,7 +9,7 @@ use crate::web::api::Api;
 pub(super) async fn write(text: &mut String, api: &Api) -> Result<(), StoreError> {
     let mut sites = Vec::new();
     for cluster in &api.clusters {
-        if let Some(traffic) = api.live.surveys().get(cluster).traffic {
+        if let Some(traffic) = api.live.observations().get(cluster).traffic {
             let totals = traffic.store.totals().await?.into_iter();
             sites.extend(totals.map(|(site, sums)| (cluster.as_str(), site, sums)));
         }

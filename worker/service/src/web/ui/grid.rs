@@ -16,7 +16,7 @@ use super::view::{MOST_ROWS, PageView};
 use super::{certificates, logs, releases};
 use crate::overview::headline::StateMark;
 use crate::roll::application_log;
-use crate::roll::survey_details::HealthSnapshot;
+use crate::roll::observation_details::HealthSnapshot;
 use crate::web::reader::HttpReader;
 
 /// The view "Sites" has the rest.
@@ -25,8 +25,8 @@ const MOST_NODES: usize = 6;
 
 /// The groups of rows, each row with a cell for each of these nodes.
 pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
-    let survey = &view.known().survey;
-    let Some(health) = &survey.health else {
+    let observation = &view.known().observation;
+    let Some(health) = &observation.health else {
         return Vec::new();
     };
     let is_stale = health.is_stale(&view.known().now);
@@ -61,7 +61,7 @@ pub(super) fn groups(view: &PageView, nodes: &[&NodeName]) -> Vec<Value> {
 /// Empty unless the last health check is current.
 pub(super) fn summaries(view: &PageView) -> Vec<Text> {
     let known = view.known();
-    match &known.survey.health {
+    match &known.observation.health {
         Some(health) if known.fresh_nodes().is_some() && !health.is_stale(&known.now) => {
             value_summaries(&health.facts.watches, known.now.timestamp())
         }
@@ -72,12 +72,12 @@ pub(super) fn summaries(view: &PageView) -> Vec<Text> {
 /// The worst first. Nodes on which an application is in the same state share a line.
 pub(super) fn applications(view: &PageView, traffic: &BTreeMap<String, Value>) -> Vec<Value> {
     let known = view.known();
-    let Some(health) = &known.survey.health else {
+    let Some(health) = &known.observation.health else {
         return Vec::new();
     };
     let is_stale = health.is_stale(&known.now);
     let model = &health.facts.topology.model;
-    let mut rows = Vec::from_iter(known.survey.applications.rows());
+    let mut rows = Vec::from_iter(known.observation.applications.rows());
     rows.sort_by_key(|(_, row)| row.values().map(|state| state.health).min());
     let rows = rows.into_iter().take(MOST_ROWS).map(|(name, row)| {
         let mut alike = BTreeMap::new();
@@ -96,7 +96,7 @@ pub(super) fn applications(view: &PageView, traffic: &BTreeMap<String, Value>) -
         let log = application_log::sources(&health.facts, name)
             .next()
             .map(|_| logs::path(view, name));
-        let code = known.survey.code.get(name).map(Text::plain);
+        let code = known.observation.code.get(name).map(Text::plain);
         let releases = model.stack(name).map(|_| releases::path(view, name));
         let lines = Vec::from_iter(lines);
         json!({
@@ -136,7 +136,7 @@ fn cell(cell: Option<&GridCell>, is_stale: bool) -> Value {
 
 /// The worst first.
 pub(super) fn sites(view: &PageView) -> Vec<Value> {
-    let Some(health) = &view.known().survey.health else {
+    let Some(health) = &view.known().observation.health else {
         return Vec::new();
     };
     let mut sites = Vec::from_iter(&health.facts.sites);

@@ -22,7 +22,7 @@ const TICK: Duration = Duration::from_millis(500);
 /// changes by time alone.
 const LONGEST_SILENCE: Duration = Duration::from_secs(15);
 
-/// For each cluster: of rolls and surveys, of reports, of certificates.
+/// For each cluster: of rolls and observations, of reports, of certificates.
 type Versions = Vec<(u64, Option<i64>, Option<Timestamp>)>;
 
 pub(super) async fn script() -> Response {

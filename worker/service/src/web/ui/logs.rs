@@ -43,15 +43,15 @@ pub(super) async fn show(view: PageView) -> Response {
     if view.visitor.name.is_none() {
         return respond(&view, StatusCode::FORBIDDEN, "");
     }
-    let survey = &view.known().survey;
-    let sources = match (&survey.health, &view.build) {
+    let observation = &view.known().observation;
+    let sources = match (&observation.health, &view.build) {
         (Some(health), Some(tag)) if is_tag(tag) => {
             application_log::build_sources(&health.facts, &view.name, tag)
         }
         (Some(health), None) => Vec::from_iter(application_log::sources(&health.facts, &view.name)),
         _ => Vec::new(),
     };
-    let reader = survey.logs.as_ref().and_then(Weak::upgrade);
+    let reader = observation.logs.as_ref().and_then(Weak::upgrade);
     let Some(reader) = reader.filter(|_| !sources.is_empty()) else {
         return missing("No reachable node has a log of this application.");
     };

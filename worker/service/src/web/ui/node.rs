@@ -20,7 +20,7 @@ use super::top::{self, Top};
 use super::view::{PageView, digits, missing};
 use crate::overview::headline::StateMark;
 use crate::overview::latest::touched;
-use crate::roll::cluster_survey::NodeSurvey;
+use crate::roll::cluster_observation::ObservedNodes;
 
 static NODE: Template = Template::new(include_str!("node.html"));
 
@@ -45,11 +45,11 @@ pub(super) fn mark(state: &str) -> StateMark {
 }
 
 pub(super) async fn show(view: PageView) -> Response {
-    let found = view.known().nodes().and_then(|survey| {
-        let (name, _) = survey.model.nodes.get_key_value(view.name.as_str())?;
-        Some((survey, name))
+    let found = view.known().nodes().and_then(|nodes| {
+        let (name, _) = nodes.model.nodes.get_key_value(view.name.as_str())?;
+        Some((nodes, name))
     });
-    let Some((survey, name)) = found else {
+    let Some((nodes, name)) = found else {
         return missing("No node of this name has been checked yet.");
     };
     let reports = view
@@ -58,16 +58,16 @@ pub(super) async fn show(view: PageView) -> Response {
         .reports(Some(&view.known().cluster), MOST_REPORTS);
     match reports.await {
         Ok(reports) => {
-            let main = main(&view, survey, name, &reports);
+            let main = main(&view, nodes, name, &reports);
             view.respond("now", &name.as_str().into(), main)
         }
         Err(error) => layout::failed(&error.into()),
     }
 }
 
-fn top(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Top {
+fn top(view: &PageView, nodes: &ObservedNodes, name: &NodeName) -> Top {
     let mut open = view.overview.alerts.open.iter();
-    let is_reachable = survey.facts.observed.state(name).is_some();
+    let is_reachable = nodes.facts.observed.state(name).is_some();
     let alert = open.find(|alert| {
         let is = |kind| alert.is(kind, name.as_str());
         is(AlertKind::Stuck) || is(AlertKind::Drift) || (is(AlertKind::NodeAway) && !is_reachable)
@@ -75,7 +75,7 @@ fn top(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Top {
     if let Some(alert) = alert {
         return Top::of_alert(view, alert);
     }
-    let (_, table) = status::table(&survey.facts);
+    let (_, table) = status::table(&nodes.facts);
     let row = table.into_iter().find(|[own, ..]| own == name.as_str());
     let [_, state, holds] = row.unwrap_or_default();
     let headline = match state.as_str() {
@@ -91,11 +91,11 @@ fn top(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Top {
 
 fn main(
     view: &PageView,
-    survey: &NodeSurvey,
+    nodes: &ObservedNodes,
     name: &NodeName,
     reports: &[Report],
 ) -> anyhow::Result<String> {
-    let state = survey.facts.observed.state(name);
+    let state = nodes.facts.observed.state(name);
     let release = state.and_then(|own| own.current.as_ref());
     let mut files: Vec<_> = release.iter().flat_map(|own| &own.files).collect();
     files.sort_by_key(|(_, file)| &file.component);
@@ -106,8 +106,8 @@ fn main(
     let files = view.search.rows(found, |(path, file)| {
         json!({ "path": clean(path.as_str()), "component": file.component, "why_html": why(file) })
     });
-    let changes = survey.changes.iter().filter(|own| own.node == *name);
-    let failing = survey.facts.sites.failing.get(name).into_iter().flatten();
+    let changes = nodes.changes.iter().filter(|own| own.node == *name);
+    let failing = nodes.facts.sites.failing.get(name).into_iter().flatten();
     let gates = release.iter().flat_map(|own| &own.gates);
     let (asked, others): (Vec<_>, Vec<_>) =
         gates.partition(|gate| matches!(gate.probe, Probe::Http(_)));
@@ -116,7 +116,7 @@ fn main(
         let own = gate.label.strip_suffix(&format!(" on {name}"));
         sentence(&Text::told(own.unwrap_or(&gate.label)))
     });
-    let down = survey.facts.sites.down.iter().filter(|_| !asked.is_empty());
+    let down = nodes.facts.sites.down.iter().filter(|_| !asked.is_empty());
     let failing = down.chain(failing).take(MOST_SHOWN);
     let failing = failing.map(|own| sentence(&Text::fill("{}: {}", [&own.url, &own.seen])));
     let own = reports
@@ -130,18 +130,18 @@ fn main(
             "outcome": own.outcome.word(),
         })
     });
-    let mut top = top(view, survey, name);
-    top.shape = format!("{} {:?}", top.shape, survey.changed.get(name));
+    let mut top = top(view, nodes, name);
+    top.shape = format!("{} {:?}", top.shape, nodes.changed.get(name));
     NODE.render(&json!({
         "top_html": top.render()?,
-        "facts": facts(view, survey, name).join(" · "),
-        "login": survey.facts.logins.get(name).map(|own| clean(own)),
+        "facts": facts(view, nodes, name).join(" · "),
+        "login": nodes.facts.logins.get(name).map(|own| clean(own)),
         "changes": changes.take(MOST_SHOWN).map(change).collect::<Vec<_>>(),
         "has_release": release.is_some(),
         "files": files,
-        "asked": view.moment(survey.at),
+        "asked": view.moment(nodes.at),
         "sites": asked.len(),
-        "unasked": survey.facts.sites.unasked,
+        "unasked": nodes.facts.sites.unasked,
         "failing": failing.collect::<Vec<_>>(),
         "gates": labels.collect::<Vec<_>>(),
         "more_gates": others.len().saturating_sub(MOST_SHOWN),
@@ -150,15 +150,15 @@ fn main(
 }
 
 /// Addresses, roles, system and boot time.
-fn facts(view: &PageView, survey: &NodeSurvey, name: &NodeName) -> Vec<String> {
+fn facts(view: &PageView, nodes: &ObservedNodes, name: &NodeName) -> Vec<String> {
     let mut facts = Vec::new();
-    if let Some(node) = survey.model.nodes.get(name) {
+    if let Some(node) = nodes.model.nodes.get(name) {
         facts.extend(node.addresses.values().map(|own| own.value.to_string()));
         facts.extend(node.roles.iter().map(|role| role.to_string()));
     }
-    if let Some(system) = view.known().survey.systems.get(name) {
+    if let Some(system) = view.known().observation.systems.get(name) {
         facts.push(clean(&system.name));
-        if survey.facts.observed.state(name).is_some() {
+        if nodes.facts.observed.state(name).is_some() {
             facts.push(format!("up since {}", view.moment(system.booted)));
         }
     }

@@ -22,7 +22,7 @@ use super::top::{self, Top, link};
 use super::view::{PageView, digits, menu};
 use super::{certificates, delivery, grid, node, roll, traffic, waiting};
 use crate::overview::headline::{StateMark, headline};
-use crate::roll::survey_details::RollbackTurn;
+use crate::roll::observation_details::RollbackTurn;
 use crate::web::api::Api;
 
 static NOW: Template = Template::new(include_str!("now.html"));
@@ -178,10 +178,10 @@ fn render(
     traffic: &BTreeMap<String, Value>,
 ) -> anyhow::Result<String> {
     let (known, mut nodes) = (view.known(), nodes(view));
-    if let Some(survey) = known.nodes() {
+    if let Some(observation) = known.nodes() {
         nodes
             .iter_mut()
-            .for_each(|row| describe(row, &survey.model));
+            .for_each(|row| describe(row, &observation.model));
     }
     let groups = grid::groups(view, &Vec::from_iter(nodes.iter().map(|row| &row.name)));
     let (applications, sites) = (grid::applications(view, traffic), grid::sites(view));
@@ -199,7 +199,7 @@ fn render(
         "root": known.path(""),
         "nodes": nodes,
         "groups": groups,
-        "single_points_html": known.survey.single_points.as_deref().map(sentence).unwrap_or_default(),
+        "single_points_html": known.observation.single_points.as_deref().map(sentence).unwrap_or_default(),
         "applications": applications,
         "sites": sites,
         "has_more_sites": sites.len() == grid::MOST_SITES,
@@ -231,10 +231,10 @@ fn add_deeds(view: &PageView, top: &mut Top, hold: Option<String>) {
 fn nodes(view: &PageView) -> Vec<NodeRow> {
     let known = view.known();
     let mut rows = Vec::new();
-    if let Some(survey) = known.nodes() {
-        let (_, table) = status::table(&survey.facts);
-        for (name, [_, state, holds]) in survey.facts.order.iter().zip(table) {
-            let changed = survey.changed.get(name).map(|at| view.moment(*at));
+    if let Some(observation) = known.nodes() {
+        let (_, table) = status::table(&observation.facts);
+        for (name, [_, state, holds]) in observation.facts.order.iter().zip(table) {
+            let changed = observation.changed.get(name).map(|at| view.moment(*at));
             rows.push(NodeRow {
                 name: name.clone(),
                 mark: node::mark(&state).class(),
@@ -246,7 +246,7 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
             });
         }
     }
-    if let Some(turn) = &known.survey.rollback {
+    if let Some(turn) = &known.observation.rollback {
         rows.iter_mut().for_each(|row| row.follow(turn));
     }
     let Some(trace) = &known.rolling else {

@@ -130,7 +130,7 @@ fn ended(view: &PageView, report: &Report) -> (Top, Message) {
     let mut message = known.told(report, &report.outcome);
     let is_latest = known.latest.as_ref().is_some_and(|own| own.id == report.id);
     if is_latest
-        && known.survey.progress.is_unsettled(report)
+        && known.observation.progress.is_unsettled(report)
         && let Some(deploying) = deployment::in_progress(known)
     {
         return (Top::new(view, StateMark::Busy, &deploying), deploying);

@@ -20,8 +20,8 @@ use super::top::Top;
 use super::view::{MOST_ROWS, PageView};
 use crate::certificates::CertificateView;
 use crate::overview::headline::StateMark;
-use crate::roll::cluster_survey::NodeSurvey;
-use crate::roll::survey_details::SiteLookup;
+use crate::roll::cluster_observation::ObservedNodes;
+use crate::roll::observation_details::SiteLookup;
 
 static SITES: Template = Template::new(include_str!("sites.html"));
 
@@ -32,14 +32,14 @@ type Healths<'a> = BTreeMap<&'a Label, (StateMark, String)>;
 
 pub(super) async fn show(view: PageView) -> Response {
     let main = match view.known().nodes() {
-        Some(survey) => main(&view, survey),
+        Some(observation) => main(&view, observation),
         None => Top::plain(StateMark::Wait, &"No site was rolled out yet".into()).render(),
     };
     view.respond("sites", &"Sites".into(), main)
 }
 
-fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
-    let (model, healths) = (&*survey.model, healths(view));
+fn main(view: &PageView, observation: &ObservedNodes) -> anyhow::Result<String> {
+    let (model, healths) = (&*observation.model, healths(view));
     let certificates = view
         .known()
         .certificates
@@ -56,7 +56,7 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
             .is_some_and(|own| !own.findings.is_empty());
         let is_astray = view
             .known()
-            .survey
+            .observation
             .dns
             .get(*name)
             .and_then(astray)
@@ -95,7 +95,7 @@ fn main(view: &PageView, survey: &NodeSurvey) -> anyhow::Result<String> {
         })
     });
     SITES.render(&json!({
-        "top_html": top(view, survey, &healths).render()?,
+        "top_html": top(view, observation, &healths).render()?,
         "rows": rows,
         "ports": ports(view, model),
     }))
@@ -113,7 +113,7 @@ fn astray(dns: &SiteLookup) -> Option<String> {
 /// Without an answer of public DNS, what the definitions say.
 fn dns(view: &PageView, model: &Model, name: &Label, site: &Site) -> Value {
     let zone = site.main_host().and_then(|host| zone_of(model, host));
-    let (mark, words) = match (view.known().survey.dns.get(name).map(astray), zone) {
+    let (mark, words) = match (view.known().observation.dns.get(name).map(astray), zone) {
         (Some(Some(words)), _) => (StateMark::Warn.class(), words),
         (Some(None), _) => ("", "resolves here".to_owned()),
         (None, Some((zone, _))) => ("", format!("in {zone}")),
@@ -122,25 +122,26 @@ fn dns(view: &PageView, model: &Model, name: &Label, site: &Site) -> Value {
     json!({ "mark": mark, "words": words })
 }
 
-fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
+fn top(view: &PageView, observation: &ObservedNodes, healths: &Healths<'_>) -> Top {
     let mut open = view.overview.alerts.firing();
     let mut top = match open.find(|alert| alert.key.kind.is_about_sites()) {
         Some(alert) => Top::of_alert(view, alert),
         None => {
             let worst = healths.values().map(|(mark, _)| *mark).min();
-            let headline = survey.facts.sites.sentence().unwrap_or_else(|| {
-                match survey.model.sites.is_empty() {
-                    true => "The cluster has no sites".into(),
-                    false => "No site was checked".into(),
-                }
-            });
+            let headline =
+                observation.facts.sites.sentence().unwrap_or_else(|| {
+                    match observation.model.sites.is_empty() {
+                        true => "The cluster has no sites".into(),
+                        false => "No site was checked".into(),
+                    }
+                });
             Top::plain(worst.unwrap_or(StateMark::Wait), &headline)
         }
     };
     let unwell = healths.values().filter(|(mark, _)| *mark < StateMark::Wait);
-    let dns = &view.known().survey.dns;
+    let dns = &view.known().observation.dns;
     let astray: Vec<String> = dns.values().filter_map(astray).collect();
-    let sites = survey.model.sites.len();
+    let sites = observation.model.sites.len();
     top.shape = format!("{sites} {} {} {}", unwell.count(), dns.len(), astray.len());
     if !astray.is_empty() {
         let astray = Text::list(astray, MOST_NAMES).plain();
@@ -148,7 +149,7 @@ fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
     }
     top.add(&format!(
         "Last checked: {}, at each name server and each edge.",
-        view.moment(survey.at)
+        view.moment(observation.at)
     ));
     top
 }
@@ -156,7 +157,7 @@ fn top(view: &PageView, survey: &NodeSurvey, healths: &Healths<'_>) -> Top {
 fn healths(view: &PageView) -> Healths<'_> {
     let known = view.known();
     let fresh = known
-        .survey
+        .observation
         .health
         .iter()
         .filter(|health| !health.is_stale(&known.now));
@@ -210,7 +211,7 @@ fn ports(view: &PageView, model: &Model) -> Vec<Value> {
         .map(|own| own.value.into())
         .collect();
     let mut all: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-    for own in view.known().survey.ports.iter() {
+    for own in view.known().observation.ports.iter() {
         if own.listens || !of_sites.contains(&own.first) {
             let to = match (&own.to, own.on.as_deref()) {
                 (_, Some("local")) => "its own machine".to_owned(),

@@ -30,10 +30,10 @@ pub(super) fn path(view: &PageView, application: &str) -> String {
 pub(super) async fn of_applications(view: &PageView) -> anyhow::Result<BTreeMap<String, Value>> {
     let (known, mut all) = (view.known(), BTreeMap::new());
     let Some((traffic, health)) = known
-        .survey
+        .observation
         .traffic
         .as_ref()
-        .zip(known.survey.health.as_ref())
+        .zip(known.observation.health.as_ref())
     else {
         return Ok(all);
     };
@@ -73,12 +73,15 @@ async fn charts(
 }
 
 pub(super) async fn show(view: PageView) -> Response {
-    let survey = &view.known().survey;
-    let model = survey.health.as_ref().map(|it| &it.facts.topology.model);
+    let observation = &view.known().observation;
+    let model = observation
+        .health
+        .as_ref()
+        .map(|it| &it.facts.topology.model);
     let sites = model
         .map(|model| sites_named(model, &view.name))
         .unwrap_or_default();
-    let Some(traffic) = survey
+    let Some(traffic) = observation
         .traffic
         .as_ref()
         .filter(|it| it.is_counted && !sites.is_empty())

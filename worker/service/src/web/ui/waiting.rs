@@ -21,7 +21,7 @@ use super::top::{self, Top};
 use super::view::{MOST_ROWS, PageView, digits};
 use crate::overview::dead_events;
 use crate::overview::headline::StateMark;
-use crate::roll::cluster_survey::DeadEvent;
+use crate::roll::cluster_observation::DeadEvent;
 
 static WAITING: Template = Template::new(include_str!("waiting.html"));
 
@@ -93,19 +93,19 @@ async fn main(view: &PageView) -> anyhow::Result<String> {
 
 async fn dead(view: &PageView) -> Arc<Vec<DeadEvent>> {
     let (api, known) = (&view.api, view.known());
-    let (cluster, surveys) = (&known.cluster, api.live.surveys());
+    let (cluster, observations) = (&known.cluster, api.live.observations());
     // One may just have been replayed.
     if known
-        .survey
+        .observation
         .dead
         .as_ref()
         .is_some_and(|own| !own.is_empty())
         && !api.queue.is_away()
     {
-        let refresh = dead_events::refresh(&api.queue, surveys, cluster);
+        let refresh = dead_events::refresh(&api.queue, observations, cluster);
         drop(tokio::time::timeout(LONGEST_REFRESH, refresh).await);
     }
-    surveys.get(cluster).dead.unwrap_or_default()
+    observations.get(cluster).dead.unwrap_or_default()
 }
 
 pub(super) async fn hold(view: &PageView) -> anyhow::Result<Option<String>> {

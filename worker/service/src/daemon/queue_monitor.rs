@@ -10,24 +10,24 @@ use windlass_model::ids::ClusterName;
 
 use crate::overview::dead_events;
 use crate::periodic::PeriodicTask;
-use crate::roll::cluster_survey::SurveyCache;
+use crate::roll::cluster_observation::ObservationCache;
 use crate::web::api::Api;
 
 const TICK: Duration = Duration::from_secs(2);
 /// Between two counts at the broker.
 const AT_THE_BROKER: Duration = Duration::from_secs(30);
 
-pub(super) struct BrokerSurvey(pub(super) Arc<Api>);
+pub(super) struct BrokerMonitor(pub(super) Arc<Api>);
 
-impl PeriodicTask for BrokerSurvey {
+impl PeriodicTask for BrokerMonitor {
     const NAME: &'static str = "broker";
 
     async fn run_once(&mut self, now: Timestamp) -> anyhow::Result<Duration> {
-        let (surveys, is_away) = (self.0.live.surveys(), self.0.queue.is_away());
+        let (observations, is_away) = (self.0.live.observations(), self.0.queue.is_away());
         for cluster in &self.0.clusters {
-            if surveys.get(cluster).broker_away.is_some() != is_away {
-                surveys.change(cluster, |survey| {
-                    survey.broker_away = is_away.then_some(now)
+            if observations.get(cluster).broker_away.is_some() != is_away {
+                observations.change(cluster, |observation| {
+                    observation.broker_away = is_away.then_some(now)
                 });
             }
         }
@@ -40,22 +40,22 @@ impl PeriodicTask for BrokerSurvey {
 }
 
 /// A task of its own, because reading dead letters may wait for another reader.
-pub(super) struct DeadEventSurvey {
+pub(super) struct DeadEventMonitor {
     api: Arc<Api>,
     counted: Option<Vec<u32>>,
 }
 
-impl DeadEventSurvey {
+impl DeadEventMonitor {
     pub(super) fn new(api: Arc<Api>) -> Self {
         Self { api, counted: None }
     }
 }
 
-impl PeriodicTask for DeadEventSurvey {
+impl PeriodicTask for DeadEventMonitor {
     const NAME: &'static str = "dead-events";
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
-        let (queue, surveys) = (&self.api.queue, self.api.live.surveys());
+        let (queue, observations) = (&self.api.queue, self.api.live.observations());
         if queue.is_away() {
             return Ok(TICK);
         }
@@ -65,7 +65,7 @@ impl PeriodicTask for DeadEventSurvey {
         if !queue.is_shared() || (count.is_some() && count != self.counted) {
             let mut is_read = true;
             for cluster in &self.api.clusters {
-                is_read &= read_dead(queue, surveys, cluster).await;
+                is_read &= read_dead(queue, observations, cluster).await;
             }
             self.counted = count.filter(|_| is_read);
         }
@@ -81,8 +81,12 @@ impl PeriodicTask for DeadEventSurvey {
     }
 }
 
-async fn read_dead(queue: &QueueBackend, surveys: &SurveyCache, cluster: &ClusterName) -> bool {
-    let read = dead_events::refresh(queue, surveys, cluster).await;
+async fn read_dead(
+    queue: &QueueBackend,
+    observations: &ObservationCache,
+    cluster: &ClusterName,
+) -> bool {
+    let read = dead_events::refresh(queue, observations, cluster).await;
     read.inspect_err(|error| tracing::debug!(%cluster, %error, "cannot read the dead letters"))
         .is_ok()
 }

@@ -19,14 +19,14 @@ use crate::plan::Plan;
 
 /// Gates to be probed once, all of them side by side.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Survey {
+pub struct GatePrecheck {
     pub gates: Vec<(NodeName, Gate)>,
-    /// Nothing was changed yet. A later survey probes only the gates that failed, after further
+    /// Nothing was changed yet. A later precheck probes only the gates that failed, after further
     /// nodes had their turns.
     pub is_first: bool,
 }
 
-impl Survey {
+impl GatePrecheck {
     /// Judges the probes' results, in the gates' order; `None` where a probe did not finish.
     pub fn judge(&self, plan: &Plan, seen: &[Option<ProbeResult>]) -> RollEvent {
         let probed = || {
@@ -50,7 +50,7 @@ impl Survey {
         });
         let first = answers().find(|(.., seen)| is_silent(seen));
         let refused = first.filter(|_| is_blind && !plan.known.insists);
-        RollEvent::Surveyed {
+        RollEvent::Prechecked {
             failing: failing.collect(),
             refused: refused.map(|(_, gate, seen)| blind(gate, seen)),
         }
@@ -91,15 +91,15 @@ fn blind(gate: &Gate, seen: &ProbeResult) -> Finding {
 impl RollState {
     /// The gates to probe now: before the first turn those that the nodes had, after each wave
     /// those of them that have failed so far.
-    pub(super) fn survey(&self, plan: &Plan) -> Option<Survey> {
+    pub(super) fn precheck(&self, plan: &Plan) -> Option<GatePrecheck> {
         let rests = |place: TurnPhase| matches!(place, TurnPhase::Ready | TurnPhase::Confirmed);
         let rest = || {
             self.nodes
                 .values()
                 .all(|node| rests(node.phase) && node.begun.is_none())
         };
-        let is_first = self.surveyed.is_none();
-        let is_due = match self.surveyed {
+        let is_first = self.confirmed_at_precheck.is_none();
+        let is_due = match self.confirmed_at_precheck {
             None => self.is_untouched(),
             Some(confirmed) => confirmed < self.confirmed.len() && rest(),
         };
@@ -116,7 +116,7 @@ impl RollState {
         let gates: Vec<_> = asked
             .map(|(node, gate)| (node.clone(), gate.clone()))
             .collect();
-        (!gates.is_empty()).then_some(Survey { gates, is_first })
+        (!gates.is_empty()).then_some(GatePrecheck { gates, is_first })
     }
 
     /// Whether the gate failed before the roll and so does not count. A `before` gate always
@@ -126,8 +126,8 @@ impl RollState {
         !gate.before && of_node.is_some_and(|labels| labels.contains(&gate.label))
     }
 
-    pub(super) fn surveyed(&mut self, failing: &[Failing]) {
-        self.surveyed = Some(self.confirmed.len());
+    pub(super) fn record_precheck(&mut self, failing: &[Failing]) {
+        self.confirmed_at_precheck = Some(self.confirmed.len());
         self.excused = BTreeMap::new();
         for Failing { node, gate, .. } in failing {
             let of_node = self.excused.entry(node.clone()).or_default();

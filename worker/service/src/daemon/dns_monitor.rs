@@ -17,8 +17,8 @@ use windlass_model::model::{Model, Placement, Site, derive};
 
 use crate::acme::{DnsLookup, Resolver};
 use crate::periodic::PeriodicTask;
-use crate::roll::cluster_survey::SurveyCache;
-use crate::roll::survey_details::SiteLookup;
+use crate::roll::cluster_observation::ObservationCache;
+use crate::roll::observation_details::SiteLookup;
 
 const TICK: Duration = Duration::from_secs(2);
 const EVERY: Duration = Duration::from_secs(600);
@@ -29,27 +29,27 @@ const AT_ONCE: usize = 4;
 
 type Lookups = BTreeMap<HostName, DnsLookup<IpAddr>>;
 
-pub(super) struct DnsSurvey {
+pub(super) struct DnsMonitor {
     cluster: ClusterName,
     resolver: Resolver,
-    surveys: SurveyCache,
-    surveyed: Option<Arc<Model>>,
+    observations: ObservationCache,
+    last_model: Option<Arc<Model>>,
     lookups: Lookups,
     due: Instant,
     all_due: Instant,
 }
 
-impl PeriodicTask for DnsSurvey {
+impl PeriodicTask for DnsMonitor {
     const NAME: &'static str = "public-dns";
 
     async fn run_once(&mut self, _: Timestamp) -> anyhow::Result<Duration> {
-        if let Some(nodes) = self.surveys.get(&self.cluster).nodes {
+        if let Some(nodes) = self.observations.get(&self.cluster).nodes {
             let is_known = self
-                .surveyed
+                .last_model
                 .as_ref()
                 .is_some_and(|it| Arc::ptr_eq(it, &nodes.model));
             if !is_known || Instant::now() >= self.due {
-                self.survey(Arc::clone(&nodes.model)).await;
+                self.refresh(Arc::clone(&nodes.model)).await;
             }
         }
         Ok(TICK)
@@ -60,20 +60,24 @@ impl PeriodicTask for DnsSurvey {
     }
 }
 
-impl DnsSurvey {
-    pub(super) fn new(cluster: ClusterName, resolver: Resolver, surveys: SurveyCache) -> Self {
+impl DnsMonitor {
+    pub(super) fn new(
+        cluster: ClusterName,
+        resolver: Resolver,
+        observations: ObservationCache,
+    ) -> Self {
         Self {
             cluster,
             resolver,
-            surveys,
-            surveyed: None,
+            observations,
+            last_model: None,
             lookups: Lookups::new(),
             due: Instant::now(),
             all_due: Instant::now(),
         }
     }
 
-    async fn survey(&mut self, model: Arc<Model>) {
+    async fn refresh(&mut self, model: Arc<Model>) {
         let is_all_due = Instant::now() >= self.all_due;
         let sites = judged(&model, &self.lookups);
         let names: BTreeSet<_> = model
@@ -91,9 +95,9 @@ impl DnsSurvey {
         found.retain(|(_, lookup)| !matches!(lookup, DnsLookup::Unknown(_)));
         self.lookups.extend(found);
         let sites = Arc::new(judged(&model, &self.lookups));
-        self.surveys
-            .change(&self.cluster, |survey| survey.dns = sites);
-        (self.surveyed, self.due) = (Some(model), Instant::now() + UNWELL_EVERY);
+        self.observations
+            .change(&self.cluster, |observation| observation.dns = sites);
+        (self.last_model, self.due) = (Some(model), Instant::now() + UNWELL_EVERY);
     }
 
     async fn look_up(&self, host: HostName) -> (HostName, DnsLookup<IpAddr>) {

@@ -1,4 +1,4 @@
-//! The parts of a cluster's survey that its periodic tasks contribute.
+//! The parts of a cluster's observation that its periodic tasks contribute.
 
 use std::net::IpAddr;
 

@@ -21,29 +21,29 @@ use windlass_report::report::message::{Step, Text};
 use windlass_report::report::status::ClusterFacts;
 
 use super::application_log::LogReader;
-use super::progress::DeployProgress;
-use super::survey_details::{
+use super::observation_details::{
     HealthSnapshot, NodeSystem, RepositoryState, RollbackTurn, SiteLookup,
 };
+use super::progress::DeployProgress;
 use crate::traffic::TrafficView;
 
-/// So many surveys in a row must find a fault before it counts: one may be chance.
+/// So many health checks in a row must find a fault before it counts: one may be chance.
 pub(crate) const SURE_AFTER: u32 = 3;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct ClusterSurvey {
+pub struct ClusterObservation {
     /// Grows with every change.
     pub version: u64,
     /// `None` until the nodes were asked, for which a commit must have been planned.
-    pub nodes: Option<Arc<NodeSurvey>>,
+    pub nodes: Option<Arc<ObservedNodes>>,
     /// `None` until the first membership check.
-    pub members: Option<Arc<MemberSurvey>>,
+    pub members: Option<Arc<ObservedMembers>>,
     pub broker_away: Option<Timestamp>,
     /// `None` while they cannot be read.
     pub dead: Option<Arc<Vec<DeadEvent>>>,
     pub credits: Arc<BTreeMap<String, CommitCredit>>,
-    /// What the components of the surveyed commit listen on.
+    /// What the components of the checked commit listen on.
     pub ports: Arc<Vec<OfferedPort>>,
     pub(crate) health: Option<Arc<HealthSnapshot>>,
     /// The connections of the health monitor, which closes them when it stops.
@@ -68,7 +68,7 @@ pub struct ClusterSurvey {
 }
 
 #[derive(Debug, Clone)]
-pub struct NodeSurvey {
+pub struct ObservedNodes {
     pub at: Timestamp,
     /// The latest report when the nodes were asked.
     pub after: Option<i64>,
@@ -76,13 +76,13 @@ pub struct NodeSurvey {
     /// As `windlass status` has them: each node's state, release and drift, and the sites.
     pub facts: ClusterFacts,
     pub changes: Vec<HandChange>,
-    pub faults: BTreeMap<SurveyFault, Lasting>,
+    pub faults: BTreeMap<ObservedFault, Lasting>,
     /// When a roll of the history changed each node last.
     pub changed: BTreeMap<NodeName, Timestamp>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SurveyFault {
+pub enum ObservedFault {
     Stuck(NodeName),
     Away(NodeName),
     Drift(NodeName),
@@ -92,12 +92,12 @@ pub enum SurveyFault {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lasting {
     pub since: Timestamp,
-    /// How many surveys in a row found it.
-    pub surveys: u32,
+    /// How many health checks in a row found it.
+    pub checks: u32,
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct MemberSurvey {
+pub struct ObservedMembers {
     pub standings: Vec<Standing>,
     /// Those that are not well, and since when.
     pub unwell: BTreeMap<ComponentName, Timestamp>,
@@ -120,10 +120,10 @@ pub struct CommitCredit {
 impl Lasting {
     /// The faults that are there now, each for as long as it was there before.
     pub fn carry_on(
-        before: Option<&BTreeMap<SurveyFault, Self>>,
-        faults: impl IntoIterator<Item = SurveyFault>,
+        before: Option<&BTreeMap<ObservedFault, Self>>,
+        faults: impl IntoIterator<Item = ObservedFault>,
         now: Timestamp,
-    ) -> BTreeMap<SurveyFault, Self> {
+    ) -> BTreeMap<ObservedFault, Self> {
         let lasting = faults.into_iter().map(|fault| {
             let known = before.and_then(|before| before.get(&fault));
             (fault, Self::after(known, now))
@@ -134,29 +134,29 @@ impl Lasting {
     fn after(known: Option<&Self>, now: Timestamp) -> Self {
         Self {
             since: known.map_or(now, |known| known.since),
-            surveys: known.map_or(1, |known| known.surveys.saturating_add(1)),
+            checks: known.map_or(1, |known| known.checks.saturating_add(1)),
         }
     }
 
     pub fn is_sure(&self) -> bool {
-        self.surveys >= SURE_AFTER
+        self.checks >= SURE_AFTER
     }
 }
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct SurveyCache(Arc<Mutex<BTreeMap<ClusterName, ClusterSurvey>>>);
+pub struct ObservationCache(Arc<Mutex<BTreeMap<ClusterName, ClusterObservation>>>);
 
-impl SurveyCache {
-    pub fn get(&self, cluster: &ClusterName) -> ClusterSurvey {
+impl ObservationCache {
+    pub fn get(&self, cluster: &ClusterName) -> ClusterObservation {
         self.0.lock().get(cluster).cloned().unwrap_or_default()
     }
 
-    pub fn change(&self, cluster: &ClusterName, change: impl FnOnce(&mut ClusterSurvey)) {
+    pub fn change(&self, cluster: &ClusterName, change: impl FnOnce(&mut ClusterObservation)) {
         let mut all = self.0.lock();
-        let survey = all.entry(cluster.clone()).or_default();
-        change(survey);
-        survey.version += 1;
+        let observation = all.entry(cluster.clone()).or_default();
+        change(observation);
+        observation.version += 1;
     }
 
     pub(crate) fn progress(&self, cluster: &ClusterName) -> Arc<DeployProgress> {
@@ -168,8 +168,8 @@ impl SurveyCache {
         cluster: &ClusterName,
         change: impl FnOnce(&mut DeployProgress),
     ) {
-        self.change(cluster, |survey| {
-            change(Arc::make_mut(&mut survey.progress))
+        self.change(cluster, |observation| {
+            change(Arc::make_mut(&mut observation.progress))
         });
     }
 
@@ -187,7 +187,7 @@ impl SurveyCache {
             polls,
         });
         if state != before {
-            self.change(cluster, |survey| survey.repository = state);
+            self.change(cluster, |observation| observation.repository = state);
         }
     }
 
@@ -210,13 +210,13 @@ impl SurveyCache {
 
     /// After a membership check.
     pub fn put_standings(&self, cluster: &ClusterName, standings: &[Standing], now: Timestamp) {
-        self.change(cluster, |survey| {
-            let before = survey.members.take().unwrap_or_default();
+        self.change(cluster, |observation| {
+            let before = observation.members.take().unwrap_or_default();
             let unwell = standings.iter().filter(|own| !own.is_well()).map(|own| {
                 let since = before.unwell.get(&own.component).copied();
                 (own.component.clone(), since.unwrap_or(now))
             });
-            survey.members = Some(Arc::new(MemberSurvey {
+            observation.members = Some(Arc::new(ObservedMembers {
                 unwell: unwell.collect_map(),
                 standings: standings.to_vec(),
             }));

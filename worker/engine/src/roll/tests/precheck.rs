@@ -18,23 +18,23 @@ fn known() -> Plan {
     plan
 }
 
-fn survey(roll: &Roll) -> Survey {
+fn precheck(roll: &Roll) -> GatePrecheck {
     match roll.next().pop() {
-        Some(RollStep::Survey(survey)) => survey,
+        Some(RollStep::Precheck(precheck)) => precheck,
         other => panic!("{other:?}"),
     }
 }
 
 /// Every gate that is probed now gives this result; "200" holds.
 fn sees(roll: &mut Roll, seen: [&str; 2]) {
-    let survey = survey(roll);
+    let precheck = precheck(roll);
     let seen = seen.map(|seen| {
         Some(ProbeResult {
             ok: seen == "200",
             seen: seen.to_owned(),
         })
     });
-    let event = survey.judge(&roll.plan, &seen[..survey.gates.len()]);
+    let event = precheck.judge(&roll.plan, &seen[..precheck.gates.len()]);
     roll.note(event).unwrap();
 }
 
@@ -48,7 +48,7 @@ fn watched(roll: &Roll) -> Vec<String> {
 fn old_gates_are_probed_once_while_the_releases_are_staged() {
     let mut roll = Roll::new(known());
     assert_eq!(roll.next().len(), 3);
-    assert_eq!(survey(&roll).gates.len(), 2);
+    assert_eq!(precheck(&roll).gates.len(), 2);
     roll = roll.staged();
     assert_eq!(roll.next().len(), 1, "no node is touched before");
     assert!(!roll.state.is_at_rest(&roll.plan));
@@ -68,7 +68,7 @@ fn what_failed_before_counts_again_once_it_holds() {
         roll.turn_until("a", TurnAction::Gates);
         assert!(watched(&roll).is_empty());
         roll.turn_until_end("a");
-        let again = survey(&roll);
+        let again = precheck(&roll);
         assert_eq!((again.gates.len(), again.is_first), (1, false));
         sees(&mut roll, [if fixed { "200" } else { "refused" }, ""]);
         roll.turn_until("b", TurnAction::Gates);
@@ -83,7 +83,7 @@ fn a_condition_for_a_turn_counts_although_it_failed_before() {
     let gates = &mut plan.turns.get_mut(&node("a")).unwrap().gates;
     gates[0].before = true;
     let mut roll = Roll::new(plan).staged();
-    assert_eq!(survey(&roll).gates.len(), 1);
+    assert_eq!(precheck(&roll).gates.len(), 1);
     sees(&mut roll, ["503", ""]);
     assert_eq!(watched(&roll), ["a"]);
 }
@@ -121,19 +121,19 @@ fn a_worker_that_gets_no_answer_begins_nothing_unless_a_person_insists() {
 #[test]
 fn what_nodes_ask_each_other_does_not_hide_that_the_worker_is_blind() {
     let mut roll = Roll::new(known()).staged();
-    let mut survey = survey(&roll);
-    let (asking, mut ping) = survey.gates[0].clone();
+    let mut precheck = precheck(&roll);
+    let (asking, mut ping) = precheck.gates[0].clone();
     let (run, timeout) = ("ping b".to_owned(), 30);
     ping.probe = windlass_model::gate::Probe::Command { run, timeout };
     ping.needs = vec![node("b")];
-    survey.gates.extend(vec![(asking, ping); 2]);
+    precheck.gates.extend(vec![(asking, ping); 2]);
     let seen = ["refused", "refused", "ok", "ok"].map(|seen| {
         Some(ProbeResult {
             ok: seen == "ok",
             seen: seen.to_owned(),
         })
     });
-    roll.note(survey.judge(&roll.plan, &seen)).unwrap();
+    roll.note(precheck.judge(&roll.plan, &seen)).unwrap();
     let next = roll.next();
     assert!(matches!(
         next[..],

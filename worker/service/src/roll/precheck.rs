@@ -1,6 +1,6 @@
-//! Probes all gates that the nodes had before, in parallel, while the releases are staged. `Survey`
-//! in the core evaluates the results, so that a gate that failed before the roll does not revert
-//! it.
+//! Probes all gates that the nodes had before, in parallel, while the releases are staged.
+//! `GatePrecheck` in the engine evaluates the results, so that a gate that failed before the roll
+//! does not revert it.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::regression::RollBaseline;
-use windlass_engine::roll::{RollEvent, Survey};
+use windlass_engine::roll::{GatePrecheck, RollEvent};
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
@@ -36,20 +36,20 @@ fn time_limit(group: &GateGroup) -> Duration {
 }
 
 impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
-    pub(super) async fn survey(self: &Arc<Self>, survey: Survey) -> RollEvent {
+    pub(super) async fn precheck(self: &Arc<Self>, precheck: GatePrecheck) -> RollEvent {
         let start = Instant::now();
         let probes = Arc::new(Semaphore::new(PROBES_AT_ONCE));
-        let baseline = RollBaseline::of(&self.plan).filter(|_| survey.is_first);
+        let baseline = RollBaseline::of(&self.plan).filter(|_| precheck.is_first);
         let silence = baseline.and_then(|baseline| baseline.silence_limit());
         let mut tasks = JoinSet::new();
-        for group in GateGroup::all(survey.gates.iter().map(|(node, gate)| (node, gate))) {
+        for group in GateGroup::all(precheck.gates.iter().map(|(node, gate)| (node, gate))) {
             let (me, probes) = (Arc::clone(self), Arc::clone(&probes));
             tasks.spawn(timeout_at(start + time_limit(&group), async move {
                 let _turn = probes.acquire().await;
                 me.probe_twice(&group, silence).await
             }));
         }
-        let mut seen = vec![None; survey.gates.len()];
+        let mut seen = vec![None; precheck.gates.len()];
         while let Some(ended) = tasks.join_next().await {
             for (index, result) in ended.into_iter().flatten().flatten() {
                 if let Some(slot) = seen.get_mut(index) {
@@ -57,8 +57,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                 }
             }
         }
-        let event = survey.judge(&self.plan, &seen);
-        if let (RollEvent::Surveyed { failing, .. }, true) = (&event, survey.is_first) {
+        let event = precheck.judge(&self.plan, &seen);
+        if let (RollEvent::Prechecked { failing, .. }, true) = (&event, precheck.is_first) {
             for fails in failing {
                 let (cluster, node) = (&self.plan.cluster, &fails.node);
                 tracing::warn!(%cluster, %node, gate = fails.gate, seen = fails.seen, "a gate failed before the roll; it does not count until it passes");
@@ -96,7 +96,7 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         Vec::from_iter(result.map(|result| (index, result)))
     }
 
-    /// `None` if the command takes longer than a survey may wait.
+    /// `None` if the command takes longer than a precheck may wait.
     async fn probe_once(&self, node: &NodeName, gate: &Gate) -> Option<ProbeResult> {
         let Probe::Command { run, timeout } = &gate.probe else {
             return Some(self.probes().probe(node, gate).await);
