@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use flate2::read::GzDecoder;
 use jiff::Timestamp;
 use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
-use windlass_engine::plan::{self, Input, Outline, PlanningContext};
+use windlass_engine::plan::{self, Input, Outline};
 use windlass_model::acme;
 use windlass_model::ids::Digest;
 use windlass_model::model::{self, Model};
@@ -129,12 +129,9 @@ fn quarantine(model: &Model, components: &Components, bundle: &Bundle) -> Digest
         nodes: nodes.map(|node| (node.clone(), empty.clone())).collect(),
         found: BTreeMap::new(),
     };
-    let outline = Outline::from_model(model);
+    let outline = Outline::new(model, Some(components));
     let now = Timestamp::UNIX_EPOCH;
-    let plan = plan::make_with(
-        &Input::new(&outline, bundle, "Edit", &observed, None, now),
-        &PlanningContext::new(model, Some(components)),
-    );
+    let plan = plan::make(&Input::new(&outline, bundle, "Edit", &observed, None, now));
     let turn = plan.turns.values().next();
     let turn = turn.unwrap_or_else(|| panic!("{:#?}", plan.findings));
     turn.combination.unwrap()

@@ -16,7 +16,7 @@ use super::app_variables::{pairs, secret, variables};
 use super::options::Global;
 use super::output::Output;
 use super::session::Session;
-use super::{BuiltInFiles, Exit, wait};
+use super::{Exit, wait};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AppCommand {
@@ -105,15 +105,10 @@ pub(crate) struct AppReleaseArgs {
     pub(super) no_commit: bool,
 }
 
-pub(super) fn run(
-    global: &Global,
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    command: AppCommand,
-) -> Result<ExitCode> {
+pub(super) fn run(global: &Global, session: &Session<'_>, command: AppCommand) -> Result<ExitCode> {
     match command {
-        AppCommand::Add(args) => add::run(session, files, &addition(session.output, *args)?)?,
-        AppCommand::Everyday(command) => return app_commands::run(global, session, files, command),
+        AppCommand::Add(args) => add::run(session, &addition(session.output, *args)?)?,
+        AppCommand::Everyday(command) => return app_commands::run(global, session, command),
         AppCommand::Release(args) => {
             let is_own_checkout = args.to.is_none();
             let (name, version) = match (args.name, args.to) {

@@ -15,7 +15,7 @@ use super::app_tasks::{self, AppTaskCommand};
 use super::app_variables::{pairs, variables};
 use super::options::Global;
 use super::session::Session;
-use super::{BuiltInFiles, Exit, wait};
+use super::{Exit, wait};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EverydayCommand {
@@ -134,7 +134,6 @@ pub(crate) struct EnvArgs {
 pub(super) fn run(
     global: &Global,
     session: &Session<'_>,
-    files: &BuiltInFiles,
     command: EverydayCommand,
 ) -> Result<ExitCode> {
     match command {
@@ -158,8 +157,8 @@ pub(super) fn run(
         }),
         EverydayCommand::Env(args) => args
             .edit
-            .run(global, session, |edit| args.run(session, edit, files)),
-        EverydayCommand::Set(args) => args.run(global, session, files),
+            .run(global, session, |edit| args.run(session, edit)),
+        EverydayCommand::Set(args) => args.run(global, session),
         EverydayCommand::Rollback { edit, to } => {
             edit.run(global, session, |edit| rollback::run(edit, to.as_deref()))
         }
@@ -169,7 +168,7 @@ pub(super) fn run(
             base,
             yes,
         } => edit.run(global, session, |edit| {
-            sync::run(edit, files, source.as_deref(), base.as_deref(), yes)
+            sync::run(edit, source.as_deref(), base.as_deref(), yes)
         }),
         EverydayCommand::Remove { edit, yes } => {
             edit.run(global, session, |edit| remove::run(edit, yes))
@@ -203,14 +202,14 @@ impl EverydayCommand {
 }
 
 impl SetArgs {
-    fn run(self, global: &Global, session: &Session<'_>, files: &BuiltInFiles) -> Result<ExitCode> {
+    fn run(self, global: &Global, session: &Session<'_>) -> Result<ExitCode> {
         let settings = self.options.read()?;
-        (self.edit).run(global, session, |edit| set::run(edit, files, &settings))
+        (self.edit).run(global, session, |edit| set::run(edit, &settings))
     }
 }
 
 impl EnvArgs {
-    fn run(&self, session: &Session<'_>, edit: &AppEdit<'_>, files: &BuiltInFiles) -> Result<()> {
+    fn run(&self, session: &Session<'_>, edit: &AppEdit<'_>) -> Result<()> {
         if self.only_lists() {
             ensure!(!edit.push, "--push needs a variable to set or unset");
             return env::list(session, edit.name, self.service.as_deref());
@@ -224,7 +223,7 @@ impl EnvArgs {
             set: variables(session.output, &plain, &self.secret, self.unset.iter())?,
             unset: self.unset.clone(),
         };
-        env::change(edit, files, &changes)
+        env::change(edit, &changes)
     }
 
     fn only_lists(&self) -> bool {

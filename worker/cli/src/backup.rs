@@ -14,8 +14,8 @@ use windlass_operations::backup::commands::{self, RestoreRequest};
 use windlass_operations::backup::enable::{self, BackupSetup};
 use windlass_operations::backup::{kit, kit_check};
 
+use super::Exit;
 use super::session::Session;
-use super::{BuiltInFiles, Exit};
 
 /// More than any secret may have.
 const MOST_READ: u64 = 16 << 20;
@@ -88,11 +88,7 @@ pub(crate) enum BackupCommand {
     },
 }
 
-pub(super) fn run(
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    command: BackupCommand,
-) -> Result<ExitCode> {
+pub(super) fn run(session: &Session<'_>, command: BackupCommand) -> Result<ExitCode> {
     match command {
         BackupCommand::Enable {
             store,
@@ -111,7 +107,7 @@ pub(super) fn run(
                 no_commit,
                 no_check,
             };
-            enable::run(session, files, &setup)?;
+            enable::run(session, &setup)?;
             Ok(Exit::Done.into())
         }
         BackupCommand::Kit {

@@ -11,7 +11,7 @@ use windlass_adapters::store::Store;
 use windlass_adapters::store::accepted::Acceptance;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{Inventory, Plan, PlanningContext, base_commit};
+use windlass_engine::plan::{Inventory, Plan, base_commit};
 use windlass_engine::roll::history::narrow_reasons;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
@@ -205,16 +205,13 @@ impl Candidate {
             }
             Some(inventory)
         };
-        let components = Some(&*self.rendered.components);
-        let context = PlanningContext::new(&self.rendered.model, components)
-            .with_base(self.base.as_deref(), components)
-            .with_release_fences(self.release_fences.clone());
         let mut plan = plan::make(
             observed,
             &self.prepared,
             &self.rendered,
             options,
-            &context,
+            &self.release_fences,
+            self.base.as_deref(),
             base,
         );
         plan.findings.extend(self.warnings.clone());

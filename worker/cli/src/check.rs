@@ -7,13 +7,9 @@ use windlass_operations::console::Console as _;
 use windlass_report::report::check;
 
 use super::session::Session;
-use super::{BuiltInFiles, Exit, outdated, stack_warnings};
+use super::{Exit, outdated, stack_warnings};
 
-pub(super) async fn run(
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    rev: Option<&str>,
-) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, rev: Option<&str>) -> anyhow::Result<Exit> {
     let mut prepared = session.check(rev).await?;
     let base = rev.map_or_else(|| "HEAD".to_owned(), |rev| format!("{rev}~1"));
     let mut warnings = stack_warnings::changed_since(session, &base, &prepared);
@@ -31,7 +27,11 @@ pub(super) async fn run(
         warnings.extend(site_rules::find(&before, &rendered.model));
     }
     prepared.findings.extend(warnings);
-    let outdated = outdated::advise(files, &prepared.snapshot, &mut prepared.findings)?;
+    let outdated = outdated::advise(
+        session.built_in(),
+        &prepared.snapshot,
+        &mut prepared.findings,
+    )?;
     let findings = &prepared.findings;
     let mut message = check::message(bundle_of(&prepared), findings);
     message.about.extend(outdated);

@@ -29,7 +29,7 @@ use windlass_service::preview::added_findings::without_warnings_of;
 use windlass_service::preview::assemble;
 
 use super::session::Session;
-use super::{BuiltInFiles, Exit, diff_update, outdated, stack_warnings};
+use super::{Exit, diff_update, outdated, stack_warnings};
 
 /// Further changes for the outside are counted.
 const MOST_CHANGES: usize = 12;
@@ -38,7 +38,6 @@ type Diffs = BTreeMap<NodeName, Vec<FileDiff>>;
 
 pub(super) async fn run(
     session: &Session<'_>,
-    files: &BuiltInFiles,
     base: Option<&str>,
     head: Option<&str>,
     is_full: bool,
@@ -82,10 +81,10 @@ pub(super) async fn run(
     let diffs = compared(&mut preview, before, &rendered, &plan);
     let mut edits = String::new();
     if !is_full && !session.output.is_json() {
-        edits = diff_update::fold(session, files, &mut preview, &old, &new)?;
+        edits = diff_update::fold(session, &mut preview, &old, &new)?;
     }
     let mut message = described(&preview);
-    let provenance = outdated::provenance(files, &old.snapshot, &new.snapshot)?;
+    let provenance = outdated::provenance(session.built_in(), &old.snapshot, &new.snapshot)?;
     message.about.extend(provenance);
     message.steps.extend(unused_records(before, &rendered));
     let verdict = message.headline.plain();
@@ -156,7 +155,7 @@ fn compared(
     );
     preview.effects =
         effects::between_commits((&old.model, &old.bundle), (&new.model, &new.bundle));
-    let shown = effects::shown_between(&old.remarks(), &new.remarks());
+    let shown = effects::shown_between(&old.bundle.remarks, &new.bundle.remarks);
     preview.effects.extend(shown);
     let before = Inventory::before(&old.model, &new.model);
     let after = Inventory::from_model(&new.model);

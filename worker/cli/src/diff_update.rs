@@ -10,8 +10,8 @@ use windlass_report::preview::Preview;
 use windlass_report::preview::built_in::UpdateBundles;
 use windlass_service::pipeline::prepare::PreparedCommit;
 
+use super::component;
 use super::session::Session;
-use super::{BuiltInFiles, component};
 
 /// For the edits of all components together. Further edits are only named.
 const MOST_LINES: usize = 50;
@@ -19,13 +19,15 @@ const MOST_LINES: usize = 50;
 /// Marks the preview's differences that are ours, and returns the text of the owner's edits.
 pub(super) fn fold(
     session: &Session<'_>,
-    files: &BuiltInFiles,
     preview: &mut Preview,
     old: &PreparedCommit,
     new: &PreparedCommit,
 ) -> Result<String> {
     let mut text = String::new();
-    let Some(update) = files.update_between(&old.snapshot, &new.snapshot) else {
+    let Some(update) = session
+        .built_in()
+        .update_between(&old.snapshot, &new.snapshot)
+    else {
         return Ok(text);
     };
     let alone = session.render_snapshot(update.alone.clone().into())?;
@@ -33,7 +35,7 @@ pub(super) fn fold(
     if let [Some(old), Some(alone), Some(new)] = bundles {
         update.fold(preview, UpdateBundles { old, alone, new });
     }
-    let catalog = files.components()?;
+    let catalog = session.built_in().components()?;
     for copy in installed(&catalog, &new.snapshot)? {
         let name = &copy.name;
         let (Lineage::Known(base) | Lineage::Guessed(base)) = copy.lineage else {

@@ -26,8 +26,8 @@ use windlass_report::report::findings;
 use windlass_report::report::message::{Step, Text};
 use windlass_service::pipeline::prepare::PreparedCommit;
 
+use super::Exit;
 use super::session::Session;
-use super::{BuiltInFiles, Exit};
 
 /// What was seen; where it is not fine, also what a person does about it.
 type Tried = Result<String, (String, Vec<Lack>)>;
@@ -59,11 +59,7 @@ impl Examination {
     }
 }
 
-pub(super) async fn run(
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    ask_nodes: bool,
-) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, ask_nodes: bool) -> anyhow::Result<Exit> {
     let mut all = Examination::default();
     all.add(("sandbox", "sandbox"), Purpose::Check, sandbox().await);
     let ssh = program("ssh", "apt install openssh-client", "openssh-client");
@@ -85,7 +81,7 @@ pub(super) async fn run(
         all.add((what, what), Purpose::Roll, materials);
         // Without a usable key no node accepts a login, and that is reported already.
         if ask_nodes && usable {
-            nodes(session, files, &rendered.model, &mut all).await?;
+            nodes(session, &rendered.model, &mut all).await?;
         }
     }
     let Examination { checks, shown } = all;
@@ -99,12 +95,7 @@ pub(super) async fn run(
     })
 }
 
-async fn nodes(
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    model: &Model,
-    all: &mut Examination,
-) -> anyhow::Result<()> {
+async fn nodes(session: &Session<'_>, model: &Model, all: &mut Examination) -> anyhow::Result<()> {
     let nodes = session.nodes(model)?;
     let mut answering = Vec::new();
     for (node, state) in session.observe(&nodes, model).await.nodes {
@@ -122,7 +113,7 @@ async fn nodes(
         let what = format!("node {node}");
         all.add((&what, node.as_str()), Purpose::Node, result);
     }
-    let script = suitability::script(files)?;
+    let script = suitability::script(session.built_in())?;
     let warnings = join_all(
         answering
             .iter()

@@ -4,10 +4,10 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 use windlass_operations::failover::{self, FailoverOptions};
 
+use super::Exit;
 use super::chained::{ChainedRolls, WorkerArgs};
 use super::options::Global;
 use super::session::Session;
-use super::{BuiltInFiles, Exit};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FailoverCommand {
@@ -38,7 +38,6 @@ pub(crate) struct FailoverArgs {
 pub(super) fn run(
     global: &Global,
     session: &Session<'_>,
-    files: &BuiltInFiles,
     command: FailoverCommand,
 ) -> Result<Exit> {
     let FailoverCommand::Enable(args) = command;
@@ -49,5 +48,5 @@ pub(super) fn run(
         no_dns: args.no_dns,
         yes: args.yes,
     };
-    failover::enable(session, files, options, &ChainedRolls { global, session })
+    failover::enable(session, options, &ChainedRolls { global, session })
 }

@@ -181,37 +181,39 @@ fn run_here(
     global: &Global,
     session: &Session<'_>,
 ) -> anyhow::Result<ExitCode> {
-    let (output, files) = (session.output, session.built_in());
+    let output = session.output;
     let exit = match command {
-        ProgramCommand::Init(args) => operations::init::run(session, files, &(*args).into()),
-        ProgramCommand::App(command) => return app::run(global, session, files, command),
+        ProgramCommand::Init(args) => operations::init::run(session, &(*args).into()),
+        ProgramCommand::App(command) => return app::run(global, session, command),
         ProgramCommand::Db(command) => return db::run(session, command),
-        ProgramCommand::Backup(command) => return backup::run(session, files, command),
-        ProgramCommand::Node(command) => node::run(global, session, files, command),
-        ProgramCommand::Failover(command) => failover::run(global, session, files, command),
+        ProgramCommand::Backup(command) => return backup::run(session, command),
+        ProgramCommand::Node(command) => node::run(global, session, command),
+        ProgramCommand::Failover(command) => failover::run(global, session, command),
         ProgramCommand::Pull => operations::pull::run(session).map(|()| Exit::Done),
         ProgramCommand::Clean(args) => return operations::task::clean::run(session, &args.into()),
         ProgramCommand::Drill(args) => drill::run(session, &args),
         ProgramCommand::Import(args) => import::run(session, &args),
-        ProgramCommand::Rebuild(args) => rebuild::cluster(global, session, files, args),
-        ProgramCommand::Revoke(args) => revoke::run(global, session, files, args),
+        ProgramCommand::Rebuild(args) => rebuild::cluster(global, session, args),
+        ProgramCommand::Revoke(args) => revoke::run(global, session, args),
         ProgramCommand::Resync(args) => recovery::resync(session, &args),
-        ProgramCommand::Component(command) => component::run(session, files, &command),
+        ProgramCommand::Component(command) => component::run(session, &command),
         ProgramCommand::Run(args) => return task::run(session, global, args),
         ProgramCommand::Doctor { dns_check, .. } if dns_check.dns => {
             doctor_dns::run(session, &dns_check)
         }
         ProgramCommand::Schema { out, name } => {
-            let schemas = schema::with_variables(output, &global.repo, files)?;
+            let schemas = schema::with_variables(output, &global.repo, session.built_in())?;
             schema::run(output, &schemas, out.as_deref(), name.as_deref())
         }
         ProgramCommand::Explain { code } => explain::run(output, code.as_deref()),
-        ProgramCommand::HelpTopic { topic } => Ok(manual::topic(output, files, &topic)),
+        ProgramCommand::HelpTopic { topic } => {
+            Ok(manual::topic(output, session.built_in(), &topic))
+        }
         ProgramCommand::Man { out } => manual::man(output, &out),
         ProgramCommand::Completions { shell } => Ok(manual::completions(output, shell)),
         ProgramCommand::Worker { config, command } => match command {
-            Some(command) => return remote_worker::run(session, files, command),
-            None => worker::worker(&config.config, files),
+            Some(command) => return remote_worker::run(session, command),
+            None => worker::worker(&config.config, session.built_in()),
         },
         ProgramCommand::Health { config } => worker::health(output, &config.config),
         ProgramCommand::RenderTrial => {
@@ -221,7 +223,7 @@ fn run_here(
         ProgramCommand::ReleaseFollowed { order } => followed::run(session, &order),
         ProgramCommand::Forge(command) => forge::run(output, &command),
         ProgramCommand::Notify(command) => notify::run(session, command),
-        ProgramCommand::Cert(command) => cert::run(output, files, &command),
+        ProgramCommand::Cert(command) => cert::run(output, session.built_in(), &command),
         ProgramCommand::RenderRequest => {
             sandbox_child::run(std::io::stdin().lock(), std::io::stdout().lock())?;
             Ok(Exit::Done)
@@ -236,23 +238,19 @@ fn run_here(
             commit,
             config,
         } => worker::accept_rewind(output, &config.config, &cluster, &commit),
-        command => on_checkout(&command, session, files),
+        command => on_checkout(&command, session),
     };
     exit.map(ExitCode::from)
 }
 
 /// The commands that read a cluster repository; they need the asynchronous runtime.
 #[tokio::main]
-async fn on_checkout(
-    command: &ProgramCommand,
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-) -> anyhow::Result<Exit> {
+async fn on_checkout(command: &ProgramCommand, session: &Session<'_>) -> anyhow::Result<Exit> {
     if !changes_something(command) {
         stop::at_once(session.output.clone());
     }
     match command {
-        ProgramCommand::Check { rev } => check::run(session, files, rev.as_deref()).await,
+        ProgramCommand::Check { rev } => check::run(session, rev.as_deref()).await,
         ProgramCommand::Render {
             out,
             node,
@@ -260,7 +258,7 @@ async fn on_checkout(
             rev,
         } => render::run(session, out, node.as_deref(), *with_secrets, rev.as_deref()),
         ProgramCommand::Diff { base, head, full } => {
-            diff::run(session, files, base.as_deref(), head.as_deref(), *full).await
+            diff::run(session, base.as_deref(), head.as_deref(), *full).await
         }
         ProgramCommand::Plan { what, diff } => plan::plan(session, what, *diff).await,
         ProgramCommand::Roll { what, accept, yes } => {
@@ -272,7 +270,7 @@ async fn on_checkout(
             node,
             confirm,
         } => recovery::bootstrap(session, component, node, confirm.as_deref()).await,
-        ProgramCommand::Status(args) => status::run(session, files, args).await,
+        ProgramCommand::Status(args) => status::run(session, args).await,
         ProgramCommand::Traffic(args) => traffic::run(session, args).await,
         ProgramCommand::Drift => drift::run(session).await,
         ProgramCommand::Adopt {
@@ -287,7 +285,7 @@ async fn on_checkout(
             adopt::adopt(session, &Allowed { what, all, end }, *yes).await
         }
         ProgramCommand::Secret(command) => secret::run(session, command).await,
-        ProgramCommand::Doctor { nodes, .. } => doctor::run(session, files, *nodes).await,
+        ProgramCommand::Doctor { nodes, .. } => doctor::run(session, *nodes).await,
         other => anyhow::bail!("{other:?} does not work on a checkout"),
     }
 }

@@ -8,10 +8,10 @@ use windlass_model::model::names::Label;
 use windlass_operations::node::{NodeAddition, NodeRemoval, add, remove};
 use windlass_operations::setup::login::Destination;
 
+use super::Exit;
 use super::options::{Global, TrustArgs};
 use super::rebuild::{self, RebuildArgs};
 use super::session::Session;
-use super::{BuiltInFiles, Exit};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum NodeCommand {
@@ -103,18 +103,17 @@ impl From<NodeRemoveArgs> for NodeRemoval {
 pub(super) fn run(
     global: &Global,
     session: &Session<'_>,
-    files: &BuiltInFiles,
     command: NodeCommand,
 ) -> anyhow::Result<Exit> {
     match command {
-        NodeCommand::Add(args) => add::run(session, files, &args.into())?,
+        NodeCommand::Add(args) => add::run(session, &args.into())?,
         NodeCommand::Remove(args) => remove::run(session, &args.into())?,
         NodeCommand::Replace(args) => {
             let mut options = args.rebuild.options()?;
             let addresses = args.addresses.iter();
             options.addresses = addresses.map(|it| (args.name.clone(), *it)).collect();
             options.only = Some(args.name);
-            return rebuild::run(global, session, files, &options);
+            return rebuild::run(global, session, &options);
         }
     }
     Ok(Exit::Done)

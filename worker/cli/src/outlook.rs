@@ -78,7 +78,10 @@ fn effects(
         (&held.model, &held.bundle),
         (&rendered.model, &rendered.bundle),
     );
-    changes.extend(shown_between(&held.remarks(), &rendered.remarks()));
+    changes.extend(shown_between(
+        &held.bundle.remarks,
+        &rendered.bundle.remarks,
+    ));
     Some(changes)
 }
 

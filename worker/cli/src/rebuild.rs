@@ -16,7 +16,7 @@ use super::candidate::HEAD;
 use super::chained::{ChainedRolls, WorkerArgs};
 use super::options::{Global, TrustArgs};
 use super::session::Session;
-use super::{BuiltInFiles, Exit, roll};
+use super::{Exit, roll};
 
 #[derive(Debug, Args)]
 pub(super) struct RebuildArgs {
@@ -73,7 +73,6 @@ impl RebuildArgs {
 pub(super) fn cluster(
     global: &Global,
     session: &Session<'_>,
-    files: &BuiltInFiles,
     args: ClusterRebuildArgs,
 ) -> anyhow::Result<Exit> {
     let mut options = args.rebuild.options()?;
@@ -94,14 +93,13 @@ pub(super) fn cluster(
         let Global { repo, access, .. } = &mut global;
         owner_keys::add_defaults(repo, &mut access.identity, &mut access.age_identities);
     }
-    let session = Session::new(&global, session.output, files);
-    run(&global, &session, files, &options)
+    let session = Session::new(&global, session.output, session.built_in());
+    run(&global, &session, &options)
 }
 
 pub(super) fn run(
     global: &Global,
     session: &Session<'_>,
-    files: &BuiltInFiles,
     options: &RebuildOptions,
 ) -> anyhow::Result<Exit> {
     // Only a worker has ordered certificates, and it starts once the data is back.
@@ -114,7 +112,6 @@ pub(super) fn run(
     let roll_head = move |left| roll::roll_as_step(session, what, left).boxed_local();
     rebuild::run(
         session,
-        files,
         options,
         &roll_head,
         &ChainedRolls { global, session },

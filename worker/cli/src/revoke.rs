@@ -4,10 +4,10 @@ use anyhow::Result;
 use clap::Args;
 use windlass_operations::revoke::{self, RevokeOptions};
 
+use super::Exit;
 use super::chained::ChainedRolls;
 use super::options::Global;
 use super::session::Session;
-use super::{BuiltInFiles, Exit};
 
 #[derive(Debug, Args)]
 pub(super) struct RevokeArgs {
@@ -25,17 +25,12 @@ pub(super) struct RevokeArgs {
     yes: bool,
 }
 
-pub(super) fn run(
-    global: &Global,
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    args: RevokeArgs,
-) -> Result<Exit> {
+pub(super) fn run(global: &Global, session: &Session<'_>, args: RevokeArgs) -> Result<Exit> {
     let options = RevokeOptions {
         who: args.who,
         no_age_key: args.no_age_key,
         keep: args.keep,
         yes: args.yes,
     };
-    revoke::run(session, files, &options, &ChainedRolls { global, session })
+    revoke::run(session, &options, &ChainedRolls { global, session })
 }

@@ -98,7 +98,7 @@ pub(super) fn from_worker(
         let session = Session::of_worker(mirror, output, files);
         mention_backups(&session, backup_shortfall(&session, None));
         notify::mention_nobody(output, notify::coverage(&session).as_ref());
-        mention_outdated(&session, session.built_in())?;
+        mention_outdated(&session)?;
     }
     Ok(Some(match status.verdict {
         StatusVerdict::Fine => Exit::Done,
@@ -107,11 +107,7 @@ pub(super) fn from_worker(
     }))
 }
 
-pub(super) async fn run(
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    args: &StatusArgs,
-) -> anyhow::Result<Exit> {
+pub(super) async fn run(session: &Session<'_>, args: &StatusArgs) -> anyhow::Result<Exit> {
     let Some((model, best)) = session.known_nodes()? else {
         return Ok(Exit::Findings);
     };
@@ -166,7 +162,7 @@ pub(super) async fn run(
     mention_single_points(session, rolled.as_deref());
     mention_backups(session, shortfall);
     notify::mention_nobody(session.output, status.notifications.as_ref());
-    mention_outdated(session, files)?;
+    mention_outdated(session)?;
     let has_trouble = messages.iter().any(|it| it.level == Level::Trouble);
     let is_fine = alerts.is_empty() && !has_trouble;
     Ok(exit(&status, if is_fine { best } else { Exit::Findings }))
@@ -247,9 +243,9 @@ fn exit(status: &ClusterStatus, best: Exit) -> Exit {
 }
 
 /// Changes neither the JSON nor the exit code.
-fn mention_outdated(session: &Session<'_>, files: &BuiltInFiles) -> anyhow::Result<()> {
+fn mention_outdated(session: &Session<'_>) -> anyhow::Result<()> {
     let output = session.output;
-    let line = outdated::summary(files, &*session.snapshot(None)?)?;
+    let line = outdated::summary(session.built_in(), &*session.snapshot(None)?)?;
     if let Some(line) = line.filter(|_| !output.is_json()) {
         output.text(&format!("\n{}", output.layout().paragraph(&line)));
     }

@@ -5,7 +5,7 @@ mod instance;
 mod watch;
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -320,8 +320,4 @@ impl ProbeResult {
     pub fn is_silent(&self) -> bool {
         !self.ok && ProbeFailure::parse(&self.seen).is_silent()
     }
-}
-
-pub fn socket(ip: IpAddr, port: u16) -> SocketAddr {
-    SocketAddr::new(ip, port)
 }

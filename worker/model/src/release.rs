@@ -335,6 +335,7 @@ pub struct Bundle {
     /// What the gates follow from. It is kept outside the releases, because a line that moves
     /// changes none of them.
     pub sources: Sources,
+    pub remarks: Remarks,
 }
 
 impl Bundle {
@@ -350,6 +351,7 @@ impl Bundle {
             releases,
             incomplete: Vec::new(),
             pending: BTreeSet::new(),
+            remarks: Remarks::default(),
             ports: Vec::new(),
             sources: Sources::new(),
         }

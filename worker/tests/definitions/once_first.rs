@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use windlass_engine::members::{Machines, MembershipCheck, StepKind};
 use windlass_engine::observed::{DueMark, NodeObservation, Observed};
-use windlass_engine::plan::{self, Input, Outline, Plan, PlanningContext};
+use windlass_engine::plan::{self, Input, Outline, Plan};
 use windlass_model::fence::next_generation;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model;
@@ -83,11 +83,11 @@ impl Held {
 
     fn plan(&self, target: &Repository) -> Plan {
         let model = model::load(&target.snapshot).model.unwrap();
-        let (outline, bundle) = (Outline::from_model(&model), target.bundle());
-        let input = Input::new(&outline, &bundle, "", &self.observed, None, NOW);
-        let fences = self.fences.iter().cloned().collect();
-        let context = PlanningContext::new(&model, None).with_release_fences(fences);
-        plan::make_with(&input, &context)
+        let (outline, bundle) = (Outline::new(&model, None), target.bundle());
+        plan::make(&Input {
+            release_fences: &self.fences.iter().cloned().collect(),
+            ..Input::new(&outline, &bundle, "", &self.observed, None, NOW)
+        })
     }
 }
 

@@ -13,9 +13,7 @@ use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{
-    self, Input, Inventory, OnNewerCommit, Outline, Plan, PlanningContext,
-};
+use windlass_engine::plan::{self, Input, InstanceChecks, Inventory, OnNewerCommit, Outline, Plan};
 use windlass_engine::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::{NodeName, NodePath};
@@ -253,13 +251,14 @@ fn roll(old: &Cluster, new: &Cluster, rng: &mut TestRng) -> (Outcome, Vec<NodeNa
         ..Observed::default()
     };
     let (outline, base) = (
-        Outline::from_model(&model),
+        Outline::new(&model, None),
         Inventory::before(&old_model, &model),
     );
-    let mut input = Input::new(&outline, &after, "", &observed, Some(&base), at);
-    input.incomplete = false;
-    let context = PlanningContext::new(&model, None).with_base(Some(&old_model), None);
-    let plan = plan::make_with(&input, &context);
+    let plan = plan::make(&Input {
+        incomplete: false,
+        base_instances: Some(&InstanceChecks::new(&old_model, None)),
+        ..Input::new(&outline, &after, "", &observed, Some(&base), at)
+    });
     let mut machines = Machines(
         held.map(|(node, release)| (node.clone(), release))
             .collect(),

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use windlass_engine::plan::harm::DefinitionChange;
-use windlass_engine::plan::{self, Input, Inventory, Outline, Plan, PlanningContext};
+use windlass_engine::plan::{self, Input, Inventory, Outline, Plan};
 use windlass_engine::regression::Comparison;
 use windlass_model::finding::Findings;
 use windlass_model::model::regressions::RegressionId;
@@ -94,13 +94,17 @@ impl Repository {
                 .collect(),
             found: BTreeMap::new(),
         };
-        let outline = Outline::from_model(&new.model);
+        let outline = Outline::new(&new.model, Some(&new.components));
         let base = Inventory::before(&old.model, &new.model);
         let now = Timestamp::UNIX_EPOCH;
-        let mut plan = plan::make_with(
-            &Input::new(&outline, &new.bundle, "Edit", &observed, Some(&base), now),
-            &PlanningContext::new(&new.model, Some(&new.components)),
-        );
+        let mut plan = plan::make(&Input::new(
+            &outline,
+            &new.bundle,
+            "Edit",
+            &observed,
+            Some(&base),
+            now,
+        ));
         if plan.findings.has_errors() || plan.turns.is_empty() {
             return Err(format!("nothing is rolled: {:?}", plan.findings));
         }

@@ -19,16 +19,12 @@ use windlass_operations::copies::update::CopyUpdater;
 use windlass_operations::node::roles;
 use windlass_report::report::escape::clean;
 
+use super::Exit;
 use super::session::Session;
-use super::{BuiltInFiles, Exit};
 pub(super) use args::ComponentCommand;
 pub(super) use diff::patches;
 
-pub(super) fn run(
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    command: &ComponentCommand,
-) -> Result<Exit> {
+pub(super) fn run(session: &Session<'_>, command: &ComponentCommand) -> Result<Exit> {
     let output = session.output;
     let repo = session.repo();
     ensure!(
@@ -36,7 +32,9 @@ pub(super) fn run(
         "there is no cluster.yaml in `{}`; run this in the cluster's folder, or give `-C DIR`",
         repo.display()
     );
-    let snapshot = files.expanded(checkout::snapshot_worktree(repo)?);
+    let snapshot = session
+        .built_in()
+        .expanded(checkout::snapshot_worktree(repo)?);
     if let Some(limit) = &snapshot.over_limit {
         anyhow::bail!("the repository exceeds a limit: {limit}");
     }
@@ -44,12 +42,12 @@ pub(super) fn run(
     if pin.is_none() && is_unresolved(&snapshot) && session.load()?.model.is_none() {
         return Ok(Exit::Findings);
     }
-    let catalog = files.components()?;
+    let catalog = session.built_in().components()?;
     let copies = installed(&catalog, &snapshot)?;
     let updater = CopyUpdater {
         catalog: &catalog,
         repo,
-        built_in: files,
+        built_in: session.built_in(),
         copies: &copies,
         pin,
     };
@@ -59,7 +57,7 @@ pub(super) fn run(
     }
     match command {
         ComponentCommand::List => list::run(output, &updater),
-        ComponentCommand::Add { names, on } => add(session, files, &updater, names, on),
+        ComponentCommand::Add { names, on } => add(session, &updater, names, on),
         ComponentCommand::Diff { names, new } => {
             names.iter().try_for_each(|name| copied(&updater, name))?;
             diff::run(output, &updater, names, *new)
@@ -91,7 +89,6 @@ pub(super) fn run(
 
 fn add(
     session: &Session<'_>,
-    files: &BuiltInFiles,
     updater: &CopyUpdater<'_, '_>,
     names: &[String],
     nodes: &[NodeName],
@@ -100,7 +97,7 @@ fn add(
     if nodes.is_empty() {
         return change::add(session.output, updater, names);
     }
-    roles::add_with_components(session, files, names, nodes).map(|()| Exit::Done)
+    roles::add_with_components(session, names, nodes).map(|()| Exit::Done)
 }
 
 fn shipped(updater: &CopyUpdater<'_, '_>, name: &str) -> Result<()> {

@@ -7,19 +7,14 @@ use std::process::ExitCode;
 
 use windlass_operations::remote_worker::{WorkerLink, install};
 
-use super::BuiltInFiles;
 use super::session::Session;
 use args::WorkerCommand;
 pub(super) use forward::forward;
 
-pub(super) fn run(
-    session: &Session<'_>,
-    files: &BuiltInFiles,
-    command: WorkerCommand,
-) -> anyhow::Result<ExitCode> {
+pub(super) fn run(session: &Session<'_>, command: WorkerCommand) -> anyhow::Result<ExitCode> {
     let status = match command {
         WorkerCommand::Install(args) => {
-            return install::run(session, files, &(*args).into()).map(ExitCode::from);
+            return install::run(session, &(*args).into()).map(ExitCode::from);
         }
         WorkerCommand::Ui { port, show_token } => {
             WorkerLink::open(session)?.serve_ui(session.output, port, show_token)?

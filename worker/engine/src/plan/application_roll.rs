@@ -5,15 +5,14 @@
 
 use windlass_model::release::ApplicationRoll;
 
-use super::context::PlanningContext;
 use super::input::Input;
 use super::value::{Plan, Turn};
 
-pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
+pub(super) fn fit(input: &Input<'_>, plan: &mut Plan) {
     let changes = plan.turns.values().flat_map(|turn| &turn.changes);
     let roll = ApplicationRoll {
         components: changes.map(|file| file.component.clone()).collect(),
-        tunnels: context.tunnels.clone(),
+        tunnels: input.outline.tunnels.clone(),
     };
     let mut turns = plan.turns.values();
     if turns.all(|turn| is_confined(input, &roll, turn)) {

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::release::{Command, ReleaseComponent};
 
-use super::context::PlanningContext;
 use super::input::Input;
 use super::members::{System, defer};
 use super::once::Holders;
@@ -19,18 +18,17 @@ type Turns = BTreeMap<NodeName, Turn>;
 /// Returns the waves, split where that is needed.
 pub(super) fn fit(
     input: &Input<'_>,
-    context: &PlanningContext,
     systems: &[System<'_>],
     turns: &mut Turns,
     mut waves: Vec<Vec<NodeName>>,
 ) -> Vec<Vec<NodeName>> {
-    let first = once_first::place(input, context, systems, turns, &mut waves);
+    let first = once_first::place(input, systems, turns, &mut waves);
     let fitting = Fitting { input, systems };
     let order: Vec<NodeName> = waves.concat();
     let once: Vec<Once<'_>> = fitting
         .once(turns, &order)
         .into_iter()
-        .filter_map(|(name, nodes)| Once::new(name, &nodes, &Holders::new(input, context, name)))
+        .filter_map(|(name, nodes)| Once::new(name, &nodes, &Holders::new(input, name)))
         .collect();
     let restarted = systems.iter().flat_map(|system| system.restarted(turns));
     let mut single: BTreeSet<NodeName> = restarted.collect();

@@ -9,7 +9,7 @@ use windlass_model::finding::Finding;
 use windlass_model::ids::{ComponentName, NodeName};
 
 use super::input::Input;
-use super::outline::{BackendKey, Inventory};
+use super::outline::Inventory;
 use super::{Skipped, Turn, waves as batches};
 use crate::observed::{NodeObservation, NodeState};
 
@@ -95,16 +95,14 @@ fn renamed<'a>(input: &Input<'a>) -> BTreeMap<&'a str, &'a str> {
 pub(super) fn backends_lost(input: &Input<'_>, base: &Inventory) -> usize {
     let renamed = renamed(input);
     let now = &input.outline.inventory.backends;
-    let is_lost = |backend: &&String| {
-        let Some(BackendKey { site, node }) = BackendKey::parse(backend) else {
-            return !now.contains(*backend);
-        };
-        let node = renamed.get(node).copied().unwrap_or(node);
-        let mut nodes = input.outline.order.iter();
-        let stays = nodes.any(|own| own.as_str() == node && !input.outline.retired.contains(own));
-        stays && !now.contains(&BackendKey { site, node }.to_string())
-    };
-    base.backends.iter().filter(is_lost).count()
+    let lost = base.backends.iter().filter(|(site, node)| {
+        let name = renamed.get(node.as_str()).copied().unwrap_or(node.as_str());
+        input.outline.order.iter().any(|own| {
+            let stays = own.as_str() == name && !input.outline.retired.contains(own);
+            stays && !now.contains(&(site.clone(), own.clone()))
+        })
+    });
+    lost.count()
 }
 
 /// The policy's waves, then the retired machines one by one: by then no node sends requests there.

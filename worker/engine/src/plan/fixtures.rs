@@ -14,7 +14,7 @@ use windlass_model::release::{
 };
 use windlass_model::stored::release_digest;
 
-use super::{Adopt, Input, Inventory, Outline, Plan, PlanningContext, RollbackCount, make_with};
+use super::{Adopt, Input, InstanceChecks, Inventory, Outline, Plan, RollbackCount, make};
 use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed, StateReply};
 
 pub fn node(name: &str) -> NodeName {
@@ -205,6 +205,9 @@ pub struct PlanFixture {
     pub adopt: Adopt,
     pub retired: BTreeSet<NodeName>,
     pub jumps: BTreeMap<NodeName, Vec<NodeName>>,
+    pub comes_after: BTreeMap<ComponentName, Vec<ComponentName>>,
+    pub tunnels: Vec<ComponentName>,
+    pub release_fences: BTreeMap<NodeName, u64>,
 }
 
 impl PlanFixture {
@@ -228,6 +231,9 @@ impl PlanFixture {
             adopt: Adopt::default(),
             retired: BTreeSet::new(),
             jumps: BTreeMap::new(),
+            comes_after: BTreeMap::new(),
+            tunnels: Vec::new(),
+            release_fences: BTreeMap::new(),
         }
     }
 
@@ -239,10 +245,6 @@ impl PlanFixture {
     }
 
     pub fn plan(&self) -> Plan {
-        self.plan_with(&PlanningContext::default())
-    }
-
-    pub fn plan_with(&self, context: &PlanningContext) -> Plan {
         let order: Vec<NodeName> = self.bundle.releases.keys().cloned().collect();
         let edge = |name: &NodeName| (name.clone(), BTreeSet::from(["edge".to_owned()]));
         let outline = Outline {
@@ -255,23 +257,26 @@ impl PlanFixture {
             addresses: BTreeMap::new(),
             policy: self.policy.clone(),
             inventory: self.target.clone(),
+            instances: InstanceChecks::default(),
+            traffic: BTreeMap::new(),
+            comes_after: self.comes_after.clone(),
+            tunnels: self.tunnels.clone(),
         };
-        make_with(
-            &Input {
-                outline: &outline,
-                bundle: &self.bundle,
-                incomplete: self.incomplete,
-                subject: "Add a site",
-                observed: &self.observed,
-                base: self.base.as_ref(),
-                quarantined: &self.quarantined,
-                tried: self.tried,
-                settled: self.settled,
-                retry: self.retry,
-                adopt: &self.adopt,
-                now: now(),
-            },
-            context,
-        )
+        make(&Input {
+            outline: &outline,
+            bundle: &self.bundle,
+            incomplete: self.incomplete,
+            subject: "Add a site",
+            observed: &self.observed,
+            base: self.base.as_ref(),
+            base_instances: None,
+            release_fences: &self.release_fences,
+            quarantined: &self.quarantined,
+            tried: self.tried,
+            settled: self.settled,
+            retry: self.retry,
+            adopt: &self.adopt,
+            now: now(),
+        })
     }
 }

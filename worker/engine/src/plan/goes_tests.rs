@@ -64,9 +64,10 @@ fn another_name_takes_no_backend_away_nor_does_a_machine_that_is_meant_to_go() {
     let held = holds("vps1", "old");
     let mut world = world(&[("fra1", &held)], "new");
     world.policy.limits.backends = Percent::new(30);
-    let backends = |node: &str| (0..12).map(|n| format!("s{n} on {node}")).collect();
-    let on = |node: &str| Inventory {
-        backends: backends(node),
+    let on = |name: &str| Inventory {
+        backends: (0..12)
+            .map(|n| (format!("s{n}").parse().unwrap(), node(name)))
+            .collect(),
         ..Inventory::default()
     };
     (world.base, world.target) = (Some(on("vps1")), on("fra1"));
@@ -190,7 +191,7 @@ fn without_asking_a_machine_is_left_where_its_address_is_gone_too() {
 fn a_counted_wave_is_split_between_a_node_and_its_jump_node() {
     let snapshot = example::edited("nodes/homelab.yaml", "ssh:", "ssh:\n  jump: vps1");
     let model = load(&snapshot).model.unwrap();
-    let mut outline = super::Outline::from_model(&model);
+    let mut outline = super::Outline::new(&model, None);
     outline.policy.serial = vec![At::nowhere(Wave::Count(3))];
     let held = holds("vps1", "old");
     let world = world(&[("vps1", &held)], "new");

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::release::Bundle;
 
+use super::instance_checks::InstanceChecks;
 use super::outline::{Inventory, Outline};
 use crate::observed::{NodeObservation, Observed};
 
@@ -22,6 +23,10 @@ pub struct Input<'a> {
     pub observed: &'a Observed,
     /// What the commit that the nodes hold (`base_commit`) defines; `None` where it cannot be read.
     pub base: Option<&'a Inventory>,
+    /// How that commit probes the instances of sites.
+    pub base_instances: Option<&'a InstanceChecks>,
+    /// The fence of the roll that brought each node its release, which shows who is behind.
+    pub release_fences: &'a BTreeMap<NodeName, u64>,
     /// Digests of this commit's bundles that were rolled back, from the worker's history.
     pub quarantined: &'a BTreeSet<Digest>,
     /// How often this bundle was rolled back; `None` if never.
@@ -45,6 +50,7 @@ impl<'a> Input<'a> {
         now: Timestamp,
     ) -> Self {
         static NO_BUNDLES: BTreeSet<Digest> = BTreeSet::new();
+        static NO_FENCES: BTreeMap<NodeName, u64> = BTreeMap::new();
         static NOTHING: Adopt = Adopt {
             paths: BTreeSet::new(),
             ended: BTreeSet::new(),
@@ -56,6 +62,8 @@ impl<'a> Input<'a> {
             subject,
             observed,
             base,
+            base_instances: None,
+            release_fences: &NO_FENCES,
             quarantined: &NO_BUNDLES,
             tried: None,
             settled: false,

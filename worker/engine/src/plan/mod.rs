@@ -9,7 +9,6 @@ mod application_roll;
 mod cautions;
 mod changes;
 mod cluster_wide;
-mod context;
 mod departing_nodes;
 #[cfg(test)]
 mod first_roll_tests;
@@ -19,6 +18,7 @@ mod held_addresses;
 #[cfg(test)]
 mod held_tests;
 mod input;
+mod instance_checks;
 mod instance_probe;
 mod limits;
 mod member_gates;
@@ -62,12 +62,12 @@ mod tests;
 mod turn_tests;
 
 pub use changes::BY_HAND;
-pub use context::PlanningContext;
 pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
+pub use instance_checks::InstanceChecks;
 pub use instance_probe::InstanceBatch;
 pub use outline::{Inventory, Outline};
-pub use planner::{make, make_with};
+pub use planner::make;
 pub use port_probe::PortProbe;
 pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};

@@ -8,7 +8,6 @@ use windlass_model::fence::generation;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
 use windlass_model::release::ReleaseMeta;
 
-use super::context::PlanningContext;
 use super::input::Input;
 use crate::observed::NodeState;
 
@@ -26,7 +25,7 @@ struct Holder<'a> {
 pub(super) struct Holders<'a>(BTreeMap<&'a NodeName, Holder<'a>>);
 
 impl<'a> Holders<'a> {
-    pub(super) fn new(input: &Input<'a>, context: &PlanningContext, name: &ComponentName) -> Self {
+    pub(super) fn new(input: &Input<'a>, name: &ComponentName) -> Self {
         let digests = |release: &'a ReleaseMeta| -> Digests<'a> {
             let files = release.once_files(name).into_iter();
             files.map(|(path, file)| (path, file.digest)).collect_map()
@@ -37,7 +36,7 @@ impl<'a> Holders<'a> {
             Some(Holder {
                 held: digests(state.current.as_ref()?),
                 target: digests(target),
-                roll: generation(context.release_fences.get(node).copied().unwrap_or(0)),
+                roll: generation(input.release_fences.get(node).copied().unwrap_or(0)),
                 confirmed_roll: state.confirmed_fence().map_or(0, generation),
             })
         };

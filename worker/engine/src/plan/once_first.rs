@@ -7,7 +7,6 @@ use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::OnFailure;
 use windlass_model::release::{Command, ReleaseMeta};
 
-use super::context::PlanningContext;
 use super::input::Input;
 use super::members::System;
 use super::once::Holders;
@@ -28,7 +27,6 @@ pub(super) struct OnceFirst<'a> {
 /// One for each component in which it is due. Moves turns forward in `waves` where that is needed.
 pub(super) fn place<'a>(
     input: &'a Input<'a>,
-    context: &PlanningContext,
     systems: &[System<'_>],
     turns: &BTreeMap<NodeName, Turn>,
     waves: &mut Vec<Vec<NodeName>>,
@@ -45,7 +43,7 @@ pub(super) fn place<'a>(
             let first = placed.entry(&target.name).or_insert_with(|| OnceFirst {
                 input,
                 component: &target.name,
-                holders: Holders::new(input, context, &target.name),
+                holders: Holders::new(input, &target.name),
                 due: Vec::new(),
                 ready: Vec::new(),
             });

@@ -6,8 +6,8 @@ use windlass_model::fence::next_generation;
 use windlass_model::ids::ComponentName;
 use windlass_model::release::Release;
 
+use super::Plan;
 use super::fixtures::{PlanFixture, bundle, cluster, component, node, now, release, state};
-use super::{Plan, PlanningContext};
 use crate::members::{Machines, MembershipCheck, StepKind};
 use crate::observed::{DueMark, NodeObservation, Observed};
 
@@ -37,8 +37,9 @@ fn plan(held: [u8; 3], target: u8, recorded: bool) -> Plan {
     let fences = nodes
         .filter(|_| recorded)
         .map(|(name, version)| (node(name), fence(version)));
-    let context = PlanningContext::default().with_release_fences(fences.collect());
-    PlanFixture::new(bundle("new", releases.to_vec()), states.collect()).plan_with(&context)
+    let mut fixture = PlanFixture::new(bundle("new", releases.to_vec()), states.collect());
+    fixture.release_fences = fences.collect();
+    fixture.plan()
 }
 
 fn undoing(plan: &Plan) -> Vec<&str> {

@@ -6,10 +6,14 @@ use std::net::IpAddr;
 
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
-use windlass_model::ids::{ClusterName, NodeName};
+use windlass_model::ids::{ClusterName, ComponentName, NodeName};
+use windlass_model::model::names::Label;
+use windlass_model::model::traffic::TrafficPolicy;
 use windlass_model::model::{Model, Node, Policy};
+use windlass_render::component::{Components, Folder};
 
 use super::held_addresses::{ExpectedAddress, expected};
+use super::instance_checks::InstanceChecks;
 
 /// The cluster as the plan sees it.
 #[derive(Debug, Clone)]
@@ -27,6 +31,13 @@ pub struct Outline {
     pub addresses: BTreeMap<NodeName, Vec<ExpectedAddress>>,
     pub policy: Policy,
     pub inventory: Inventory,
+    pub instances: InstanceChecks,
+    /// The sites whose traffic policy differs from the default.
+    pub traffic: BTreeMap<Label, TrafficPolicy>,
+    /// Each component's `after`.
+    pub comes_after: BTreeMap<ComponentName, Vec<ComponentName>>,
+    /// The components that offer a mesh or a tunnel.
+    pub tunnels: Vec<ComponentName>,
 }
 
 /// What a commit defines, by name, so that the share that a roll removes can be measured. A renamed
@@ -36,7 +47,7 @@ pub struct Inventory {
     /// Zone, owner and type; the hosts of sites whose records follow from them.
     pub dns_records: BTreeSet<String>,
     /// A site on a node.
-    pub backends: BTreeSet<String>,
+    pub backends: BTreeSet<(Label, NodeName)>,
     /// Nodes of this commit that have no file in the new one, and still serve.
     pub left: BTreeSet<NodeName>,
     /// Nodes whose addresses are in the DNS records of sites.
@@ -45,29 +56,9 @@ pub struct Inventory {
     pub applications: BTreeMap<(NodeName, u16), BTreeMap<String, Location>>,
 }
 
-/// An entry of `Inventory::backends`, which is public and so stays text.
-pub(super) struct BackendKey<'a> {
-    pub(super) site: &'a str,
-    pub(super) node: &'a str,
-}
-
-impl<'a> BackendKey<'a> {
-    const SEPARATOR: &'static str = " on ";
-
-    pub(super) fn parse(text: &'a str) -> Option<Self> {
-        let (site, node) = text.rsplit_once(Self::SEPARATOR)?;
-        Some(Self { site, node })
-    }
-}
-
-impl std::fmt::Display for BackendKey<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}{}{}", self.site, Self::SEPARATOR, self.node)
-    }
-}
-
 impl Outline {
-    pub fn from_model(model: &Model) -> Self {
+    /// Without `components`, nothing is known that only their definitions say.
+    pub fn new(model: &Model, components: Option<&Components>) -> Self {
         let roles = model.nodes.iter().map(|(name, node)| {
             let roles = node.roles.iter().map(|role| role.as_str().to_owned());
             (
@@ -83,6 +74,16 @@ impl Outline {
             (name.clone(), Vec::from_iter(through))
         });
         let addresses = nodes().map(|(name, node)| (name.clone(), expected(model, node)));
+        let traffic = (model.sites.iter())
+            .filter(|(_, site)| site.traffic != TrafficPolicy::default())
+            .map(|(name, site)| (name.clone(), site.traffic.clone()));
+        let folders = || components.into_iter().flat_map(Components::iter);
+        let comes_after = folders().map(|folder| {
+            let earlier = folder.definition.after.iter();
+            let earlier = Vec::from_iter(earlier.map(|name| name.value.clone()));
+            (folder.name().clone(), earlier)
+        });
+        let tunnels = folders().filter(|folder| offers_tunnel(folder));
         Self {
             cluster: model.cluster.name.clone(),
             renamed_from: model
@@ -97,8 +98,17 @@ impl Outline {
             addresses: addresses.collect_map(),
             policy: model.cluster.policy.clone(),
             inventory: Inventory::from_model(model),
+            instances: InstanceChecks::new(model, components),
+            traffic: traffic.collect_map(),
+            comes_after: comes_after.collect_map(),
+            tunnels: tunnels.map(|folder| folder.name().clone()).collect(),
         }
     }
+}
+
+fn offers_tunnel(folder: &Folder) -> bool {
+    let mut lists = folder.definition.offers.lists.keys();
+    lists.any(|list| matches!(list.as_str(), "meshes" | "tunnels"))
 }
 
 impl Inventory {
@@ -154,13 +164,7 @@ impl Inventory {
                         .insert(name.to_string(), site.place(port));
                 }
             }
-            let backends = nodes.into_iter().map(|node| {
-                BackendKey {
-                    site: name.as_str(),
-                    node: node.as_str(),
-                }
-                .to_string()
-            });
+            let backends = nodes.into_iter().map(|node| (name.clone(), node.clone()));
             inventory.backends.extend(backends);
         }
         inventory

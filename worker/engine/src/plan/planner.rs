@@ -13,7 +13,6 @@ use windlass_model::release::{FormatVersion, Release, ReleaseMeta};
 
 use super::actions::{Actions, BadGlob, actions};
 use super::changes::changes;
-use super::context::PlanningContext;
 use super::input::Input;
 use super::members::System;
 use super::shared_ports::shared_ports;
@@ -33,18 +32,14 @@ enum Part {
 }
 
 pub fn make(input: &Input<'_>) -> Plan {
-    make_with(input, &PlanningContext::default())
-}
-
-pub fn make_with(input: &Input<'_>, context: &PlanningContext) -> Plan {
     let systems = members::systems(input);
-    let mut plan = with_turns(input, context, &systems);
+    let mut plan = with_turns(input, &systems);
     if !plan.turns.is_empty() {
-        site_gates::fit(input, context, &mut plan);
+        site_gates::fit(input, &mut plan);
         member_gates::fit(input, &systems, &mut plan);
         remote_gates::fit(input, &mut plan);
-        application_roll::fit(input, context, &mut plan);
-        soaks::fit(input, context, &systems, &mut plan);
+        application_roll::fit(input, &mut plan);
+        soaks::fit(input, &systems, &mut plan);
         unmark_new_components(input, &mut plan);
         plan.sources.append(&mut sources(input, &plan));
     }
@@ -66,13 +61,13 @@ fn unmark_new_components(input: &Input<'_>, plan: &mut Plan) {
 }
 
 /// The plan with the gates that the releases have themselves.
-fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_>]) -> Plan {
+fn with_turns(input: &Input<'_>, systems: &[System<'_>]) -> Plan {
     let outline = input.outline;
     let mut findings = cluster_findings(input);
     let mut turns = BTreeMap::new();
     let mut unchanged = BTreeMap::new();
     let mut skipped = Vec::new();
-    let combination = quarantine::combination(input, context);
+    let combination = quarantine::combination(input);
     for (node, release) in &input.bundle.releases {
         match part(input, node, release, &mut findings) {
             Part::Turn(mut turn) => {
@@ -95,7 +90,7 @@ fn with_turns(input: &Input<'_>, context: &PlanningContext, systems: &[System<'_
         }
     }
     let waves = departing_nodes::waves(input, &in_order(&outline.order, turns.keys()));
-    let waves = cluster_wide::fit(input, context, systems, &mut turns, waves);
+    let waves = cluster_wide::fit(input, systems, &mut turns, waves);
     if !turns.is_empty() {
         let held = quarantine::quarantined(input, combination);
         findings.extend(retry::quarantined_turns(input, &turns, held));

@@ -19,7 +19,6 @@ use windlass_model::model::cluster::{Policy, SoakTurns};
 use windlass_model::model::regressions::RegressionPolicy;
 use windlass_model::reason::RollbackReason;
 
-use super::context::PlanningContext;
 use super::input::Input;
 use crate::observed::{NodeObservation, NodeState, Observed, TurnRecord, TurnRecordPhase};
 
@@ -35,7 +34,7 @@ pub fn settled_by(holder: &str) -> String {
 }
 
 /// The same for equal plans, whichever worker makes them: it depends on no node, time or commit.
-pub(super) fn combination(input: &Input<'_>, context: &PlanningContext) -> Digest {
+pub(super) fn combination(input: &Input<'_>) -> Digest {
     let policy = &input.outline.policy;
     let mut parts = vec![json(&hashed_policy(policy)), json(&input.outline.order)];
     // Nodes store the digest, so these enter it only where they differ from their defaults.
@@ -46,8 +45,8 @@ pub(super) fn combination(input: &Input<'_>, context: &PlanningContext) -> Diges
     if policy.soak_turns != SoakTurns::default() {
         parts.push(json(&policy.soak_turns));
     }
-    if !context.traffic.is_empty() {
-        parts.push(json(&context.traffic));
+    if !input.outline.traffic.is_empty() {
+        parts.push(json(&input.outline.traffic));
     }
     for (node, release) in &input.bundle.releases {
         let meta = &release.meta;

@@ -15,8 +15,8 @@ use windlass_model::model::OnNewerCommit;
 use windlass_model::release::Protocol;
 use windlass_render::gates::url;
 
-use super::context::{PlanningContext, SiteCheck};
 use super::input::Input;
+use super::instance_checks::{InstanceChecks, SiteCheck};
 use super::value::{Plan, Turn};
 use crate::members::shell;
 use crate::observed::DueMark;
@@ -36,7 +36,7 @@ struct ServedSite<'a> {
 
 struct SiteGates<'a> {
     input: &'a Input<'a>,
-    context: &'a PlanningContext,
+    instances: &'a InstanceChecks,
     /// By the line of their `port`, which is also how a gate's sources name them.
     sites: BTreeMap<&'a Location, ServedSite<'a>>,
     /// (node, TCP port) → the component that listens there.
@@ -47,8 +47,8 @@ struct SiteGates<'a> {
     pending: BTreeSet<(&'a NodeName, &'a ComponentName)>,
 }
 
-pub(super) fn fit(input: &Input<'_>, context: &PlanningContext, plan: &mut Plan) {
-    let gates = SiteGates::new(input, context, plan);
+pub(super) fn fit(input: &Input<'_>, plan: &mut Plan) {
+    let gates = SiteGates::new(input, plan);
     gates.fit_edges(plan);
     gates.add_local_probes(plan);
     gates.add_probes_from_edges(plan);
@@ -110,7 +110,7 @@ fn pending<'a>(input: &Input<'a>, plan: &Plan) -> BTreeSet<(&'a NodeName, &'a Co
 }
 
 impl<'a> SiteGates<'a> {
-    fn new(input: &'a Input<'a>, context: &'a PlanningContext, plan: &Plan) -> Self {
+    fn new(input: &'a Input<'a>, plan: &Plan) -> Self {
         let applications = &input.outline.inventory.applications;
         let mut sites: BTreeMap<&Location, ServedSite<'_>> = BTreeMap::new();
         for ((node, port), names) in applications {
@@ -150,7 +150,7 @@ impl<'a> SiteGates<'a> {
             .collect_map();
         Self {
             input,
-            context,
+            instances: &input.outline.instances,
             sites,
             listeners,
             deferred: deferred(input, plan),
@@ -273,6 +273,11 @@ impl<'a> SiteGates<'a> {
         true
     }
 
+    fn changes_probe(&self, site: &str, from: &NodeName, node: &NodeName) -> bool {
+        let base = self.input.base_instances;
+        base.is_some_and(|base| self.instances.changes_probe(base, site, from, node))
+    }
+
     /// Whether the node served the site before, so that the instance may have been down already.
     fn is_known(&self, site: &ServedSite<'_>, node: &NodeName) -> bool {
         let served = self.input.base.is_none_or(|base| {
@@ -284,7 +289,7 @@ impl<'a> SiteGates<'a> {
 
     /// The check for an instance, unless it might fail for a healthy one.
     fn check(&self, site: &ServedSite<'_>, node: &NodeName) -> Option<&'a SiteCheck> {
-        let check = self.context.health.get(site.name)?;
+        let check = self.instances.health.get(site.name)?;
         (!check.is_custom || self.is_known(site, node)).then_some(check)
     }
 
@@ -303,7 +308,7 @@ impl<'a> SiteGates<'a> {
                     && self.is_available(plan, site, node)
                     && self.has_curl(node)
                     && let Some(check) = self.check(site, node)
-                    && let Some(ip) = self.context.local.get(node)
+                    && let Some(ip) = self.instances.local.get(node)
                     && let Some(component) =
                         listener.or_else(|| site.edges.values().next().copied())
                 {
@@ -311,8 +316,8 @@ impl<'a> SiteGates<'a> {
                     let name = format!("site {} at {address}", site.name);
                     let probe = Probe::Instance(check.request.to(address));
                     let gate = gate(component, &name, node, probe);
-                    let is_known = self.is_known(site, node)
-                        && !self.context.changes_probe(site.name, node, node);
+                    let is_known =
+                        self.is_known(site, node) && !self.changes_probe(site.name, node, node);
                     add(plan, node, gate, site, is_known);
                 }
             }
@@ -334,12 +339,12 @@ impl<'a> SiteGates<'a> {
             };
             for (edge, component) in site.edges.iter().filter(|(edge, _)| **edge != node) {
                 let is_known =
-                    self.is_known(site, node) && !self.context.changes_probe(site.name, edge, node);
+                    self.is_known(site, node) && !self.changes_probe(site.name, edge, node);
                 let changes = plan.turns.contains_key(*edge) || plan.turns.contains_key(node);
                 if changes
                     && (is_known || !site.nodes.contains(edge))
                     && self.has_curl(edge)
-                    && let Some(ip) = self.context.routes.get(&((*edge).clone(), node.clone()))
+                    && let Some(ip) = self.instances.routes.get(&((*edge).clone(), node.clone()))
                 {
                     let address = SocketAddr::new(*ip, *port);
                     let name = format!("site {} of {node} at {address}", site.name);

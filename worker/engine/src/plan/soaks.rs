@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::cluster::SoakTurns;
 
-use super::context::PlanningContext;
 use super::input::Input;
 use super::members::System;
+use super::outline::Outline;
 use super::{Plan, PostponedSoaks, Turn};
 
 /// What one turn can try out for later ones.
@@ -18,16 +18,11 @@ enum Change<'a> {
     Component(&'a ComponentName),
 }
 
-pub(super) fn fit(
-    input: &Input<'_>,
-    context: &PlanningContext,
-    systems: &[System<'_>],
-    plan: &mut Plan,
-) {
+pub(super) fn fit(input: &Input<'_>, systems: &[System<'_>], plan: &mut Plan) {
     if input.outline.policy.soak_turns == SoakTurns::All {
         return;
     }
-    let postponed = postponed(plan, |turn| risks_quorum(context, systems, turn));
+    let postponed = postponed(plan, |turn| risks_quorum(input.outline, systems, turn));
     if !postponed.nodes.is_empty() {
         plan.postponed_soaks = postponed;
     }
@@ -70,11 +65,11 @@ fn components(turn: &Turn) -> impl Iterator<Item = &ComponentName> {
 }
 
 /// A member can also be lost through what it runs on, such as the mesh or the firewall.
-fn risks_quorum(context: &PlanningContext, systems: &[System<'_>], turn: &Turn) -> bool {
+fn risks_quorum(outline: &Outline, systems: &[System<'_>], turn: &Turn) -> bool {
     let active = systems.iter().filter(|system| system.is_in(&turn.node));
     let mut foundations = active
-        .filter_map(|system| context.comes_after.get(system.name()))
-        .flat_map(|earlier| earlier.iter().chain(&context.tunnels));
+        .filter_map(|system| outline.comes_after.get(system.name()))
+        .flat_map(|earlier| earlier.iter().chain(&outline.tunnels));
     let restarts_member = !turn.company.is_empty();
     restarts_member || foundations.any(|name| components(turn).any(|changed| changed == name))
 }
@@ -119,12 +114,11 @@ mod tests {
             releases.push(part(name, changed));
             states.push((name, held));
         }
-        let mut context = PlanningContext::default();
-        context.tunnels.push("m".parse().unwrap());
-        context.comes_after.insert("d".parse().unwrap(), Vec::new());
         let mut fixture = PlanFixture::new(bundle("commit", releases), states);
+        fixture.tunnels.push("m".parse().unwrap());
+        fixture.comes_after.insert("d".parse().unwrap(), Vec::new());
         fixture.policy.soak_turns = soak_turns;
-        fixture.plan_with(&context)
+        fixture.plan()
     }
 
     fn soaking(plan: &Plan) -> String {

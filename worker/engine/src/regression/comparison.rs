@@ -344,7 +344,7 @@ impl Comparison {
     }
 
     /// As if `policy.accept` had these entries too.
-    pub fn accepting(self, entries: &[RegressionId]) -> Comparison {
+    pub fn accepting(self, entries: &[RegressionId]) -> Self {
         let mut comparison = self;
         comparison.policy.accept.extend_from_slice(entries);
         comparison

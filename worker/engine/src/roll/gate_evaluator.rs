@@ -201,6 +201,11 @@ impl GateEvaluator {
         let is_overdue = record.failures > 1 && outlasts(record.bad, self.patience.max(tolerance));
         is_overdue || !record.may_be_slow(self.has_timeouts) && outlasts(record.wrong, tolerance)
     }
+
+    /// Lets a gate that held time out for so many seconds.
+    pub fn with_patience(self, patience: u32) -> Self {
+        Self { patience, ..self }
+    }
 }
 
 impl Record {
@@ -233,13 +238,6 @@ impl Record {
             Some(GateFailure::BadGateway) => has_timeouts,
             _ => false,
         }
-    }
-}
-
-impl GateEvaluator {
-    /// Lets a gate that held time out for so many seconds.
-    pub fn with_patience(self, patience: u32) -> GateEvaluator {
-        Self { patience, ..self }
     }
 }
 

@@ -10,7 +10,6 @@ use windlass_report::report::message::{Level, Message, Step, Text};
 use super::kit_record::KitState;
 use super::layout::{BACKUPS, BackupLayout, OFFSITE, STORE};
 use super::{coverage, kit, offsite, offsite_trial, store};
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;
@@ -28,14 +27,14 @@ pub struct BackupSetup {
     pub no_check: bool,
 }
 
-pub fn run(session: &Checkout, files: &BuiltInFiles, args: &BackupSetup) -> Result<()> {
+pub fn run(session: &Checkout, args: &BackupSetup) -> Result<()> {
     let mut change = RepoChange::open(session)?;
     change.text("cluster.yaml")?;
     let model = change.model()?;
     let before = BackupLayout::of(&model, change.snapshot());
     let mut components = vec![BACKUPS.to_owned(), STORE.to_owned()];
     components.extend(args.offsite.as_ref().map(|_| OFFSITE.to_owned()));
-    let mut notes = add_components(session, files, &mut change, components)?;
+    let mut notes = add_components(session, &mut change, components)?;
     store::choose(session, &mut change, &model, &before, args.store.as_ref())?;
     match before.stores.is_empty() {
         true => notes.extend(store::begin(&mut change)?),

@@ -9,20 +9,16 @@ use windlass_report::report::message::Text;
 use super::layout::{BACKUPS, BackupLayout, STORE};
 use super::{coverage, store};
 use crate::checkout::Checkout;
+use crate::pins;
 use crate::setup::change::RepoChange;
 use crate::setup::risks;
-use crate::{BuiltInFiles, pins};
 
 const NEEDS_AGE_KEY: &str = "Backups need `secrets.recipients` in cluster.yaml for their keys: see `windlass help secrets`.";
 
 /// Adds backups to a change that leaves a new cluster with data, and offers them to other clusters.
 /// Returns what the owner must be told. The caller makes the secrets, and reports any errors in
 /// the definitions.
-pub(crate) fn bring(
-    session: &Checkout,
-    files: &BuiltInFiles,
-    change: &mut RepoChange,
-) -> Result<Vec<Text>> {
+pub(crate) fn bring(session: &Checkout, change: &mut RepoChange) -> Result<Vec<Text>> {
     let Some(model) = model::load(change.snapshot()).model else {
         return Ok(Vec::new());
     };
@@ -44,7 +40,7 @@ pub(crate) fn bring(
         return Ok(Vec::from_iter(offer.into_iter().chain([why])));
     }
     let components = vec![BACKUPS.to_owned(), STORE.to_owned()];
-    pins::add::add(session, files, change, components)?;
+    pins::add::add(session, change, components)?;
     store::choose(session, change, &model, &layout, None)?;
     let limit = store::begin(change)?;
     let risk = risks::accept_keys_in_swarm(change)?;

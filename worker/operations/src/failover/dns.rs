@@ -12,17 +12,13 @@ use windlass_model::pin::CLUSTER;
 use windlass_report::report::message::Text;
 
 use crate::checkout::Checkout;
+use crate::pins;
 use crate::setup::change::RepoChange;
 use crate::setup::{dns_records, yaml_edit};
-use crate::{BuiltInFiles, pins};
 
 /// Gives the component to the public edges and name servers, unless the cluster has another DNS
 /// failover or only one edge.
-pub(super) fn enable(
-    session: &Checkout,
-    files: &BuiltInFiles,
-    change: &mut RepoChange,
-) -> Result<()> {
+pub(super) fn enable(session: &Checkout, change: &mut RepoChange) -> Result<()> {
     let model = change.model()?;
     let edge = model.cluster.edge.role.as_str();
     let public = Vec::from_iter(model.nodes.iter().filter(|(_, node)| {
@@ -32,7 +28,7 @@ pub(super) fn enable(
     if edges.count() < 2 || has_other_failover(&model) {
         return Ok(());
     }
-    pins::add::add(session, files, change, vec![DNS_FAILOVER.to_owned()])?;
+    pins::add::add(session, change, vec![DNS_FAILOVER.to_owned()])?;
     for (name, node) in public {
         let is_name_server = model.zones.iter().any(|(domain, zone)| {
             let host = format!("{name}.{domain}");

@@ -32,9 +32,9 @@ fn a_provider_needs_one_commit_and_keeps_bare_domains() {
     let dir = tempfile::tempdir().unwrap();
     let (session, mut change) = starter(dir.path());
     change.delete(ZONE);
-    enable(&session, &FILES, &mut change).unwrap();
+    enable(&session, &mut change).unwrap();
     let first = change.snapshot().entries.clone();
-    enable(&session, &FILES, &mut change).unwrap();
+    enable(&session, &mut change).unwrap();
     assert!(first == change.snapshot().entries);
     let text = advised(&session, &change);
     for expected in [
@@ -53,7 +53,7 @@ fn a_provider_needs_one_commit_and_keeps_bare_domains() {
 fn an_own_zone_gets_aliases_later_and_its_apex_fails_over_unless_signed() {
     let dir = tempfile::tempdir().unwrap();
     let (session, mut change) = starter(dir.path());
-    enable(&session, &FILES, &mut change).unwrap();
+    enable(&session, &mut change).unwrap();
     assert!(change.model().unwrap().cluster.edge.aliases.is_none());
     publish(&mut change).unwrap();
     let text = advised(&session, &change);
@@ -79,7 +79,7 @@ fn a_cluster_with_consul_dns_is_left_alone() {
         })
         .unwrap();
     let before = change.snapshot().entries.clone();
-    enable(&session, &FILES, &mut change).unwrap();
+    enable(&session, &mut change).unwrap();
     publish(&mut change).unwrap();
     assert!(before == change.snapshot().entries);
     assert_eq!(advised(&session, &change), "");

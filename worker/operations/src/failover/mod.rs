@@ -25,7 +25,7 @@ use crate::setup::change::RepoChange;
 use crate::setup::placement::{choose_network, keep_pinned};
 use crate::setup::{git, interruption, risks, yaml_edit};
 use crate::task::{self, TaskOptions};
-use crate::{BuiltInFiles, Exit, backup, drill, pins};
+use crate::{Exit, backup, drill, pins};
 use roles::RolePlan;
 use uploads::{SharedVolume, UploadPlan};
 
@@ -40,7 +40,6 @@ pub struct FailoverOptions {
 
 struct FailoverSetup<'a> {
     session: &'a Checkout,
-    files: &'a BuiltInFiles,
     args: FailoverOptions,
     rolls: &'a dyn WorkerRolls,
     roles: RolePlan,
@@ -49,7 +48,6 @@ struct FailoverSetup<'a> {
 
 pub fn enable(
     session: &Checkout,
-    files: &BuiltInFiles,
     mut args: FailoverOptions,
     rolls: &dyn WorkerRolls,
 ) -> Result<Exit> {
@@ -61,7 +59,7 @@ pub fn enable(
         remote_worker::has_worker(session),
         "this cluster has no worker: run `windlass worker install` and `git push` first"
     );
-    let added = pins::add::add(session, files, &mut change, Vec::new())?;
+    let added = pins::add::add(session, &mut change, Vec::new())?;
     refuse_outdated(&added.outdated)?;
     let uploads = match args.no_share {
         true => UploadPlan::default(),
@@ -76,7 +74,6 @@ pub fn enable(
     args.install.machines = roles.new_workers.iter().map(ToString::to_string).collect();
     let setup = FailoverSetup {
         session,
-        files,
         args,
         rolls,
         roles,
@@ -105,7 +102,7 @@ impl FailoverSetup<'_> {
     fn add_services(&self, change: &mut RepoChange, before: &Model) -> Result<()> {
         for (role, nodes) in &self.roles.added {
             if !before.nodes.values().any(|node| node.has_role(role)) {
-                pins::add::add(self.session, self.files, change, vec![(*role).to_owned()])?;
+                pins::add::add(self.session, change, vec![(*role).to_owned()])?;
                 if *role == roles::STORE {
                     backup::store::begin(change)?;
                 } else {
@@ -119,7 +116,7 @@ impl FailoverSetup<'_> {
         }
         keep_pinned(change, before)?;
         if !self.args.no_dns {
-            dns::enable(self.session, self.files, change)?;
+            dns::enable(self.session, change)?;
         }
         change.make_secrets(self.session)?;
         change.verify(self.session)?;
@@ -195,7 +192,7 @@ impl FailoverSetup<'_> {
                 change.apply(Some("Let the hosts fail over"))?;
             }
             FailoverEffect::InstallWorkers => {
-                remote_worker::install::run_as_step(session, self.files, &self.args.install, &[])?;
+                remote_worker::install::run_as_step(session, &self.args.install, &[])?;
             }
             FailoverEffect::CopyUploads(batch) => self.copy(batch)?,
             FailoverEffect::BackUp => self.back_up()?,

@@ -14,7 +14,6 @@ use windlass_report::report::terminal::Layout;
 
 use super::options::InitOptions;
 use super::{definitions, starter};
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::dns_records::{self, OwnerRecords};
@@ -27,14 +26,13 @@ pub(super) const ACME_PORT: u16 = 8402;
 
 pub(super) fn run(
     session: &Checkout,
-    files: &BuiltInFiles,
     dir: &Path,
     domain: &HostName,
     args: &InitOptions,
 ) -> Result<()> {
     let mut change = RepoChange::create(session, dir);
     let name = cluster_name(domain, args)?;
-    let inspect = |to| NewMachine::inspect(session, files, to, &args.trust);
+    let inspect = |to| NewMachine::inspect(session, to, &args.trust);
     let machines: Vec<NewMachine> = args.nodes.iter().map(inspect).collect::<Result<_>>()?;
     let (first, further) = machines.split_first().context("give a --node")?;
     let mesh = (!args.no_mesh).then(|| free_range(&machines)).transpose()?;
@@ -45,10 +43,10 @@ pub(super) fn run(
     } else {
         (
             starter::StarterKind::Pinned,
-            starter::pin(files, session.console())?,
+            starter::pin(session.built_in(), session.console())?,
         )
     };
-    starter::put(&mut change, files, kind)?;
+    starter::put(&mut change, session.built_in(), kind)?;
     change.put(
         CLUSTER,
         definitions::cluster(&name, domain, mesh, &recipient, &pin),

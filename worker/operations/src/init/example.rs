@@ -11,7 +11,6 @@ use windlass_report::report::terminal::Layout;
 use super::cluster::{self, CLUSTER};
 use super::options::InitOptions;
 use super::{definitions, machines, starter};
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::enrol::NewMachine;
@@ -21,16 +20,18 @@ use crate::shell_word::quoted;
 
 const MADE_UP_DOMAIN: &str = "example.org";
 
-pub(super) fn run(
-    session: &Checkout,
-    files: &BuiltInFiles,
-    name: &str,
-    args: &InitOptions,
-) -> Result<()> {
+pub(super) fn run(session: &Checkout, name: &str, args: &InitOptions) -> Result<()> {
     machines::check_count(args.nodes.len())?;
     let mut change = RepoChange::create(session, &args.dir);
-    starter::put(&mut change, files, starter::StarterKind::Example(name))?;
-    let example = files.catalog.get_dir(format!("examples/{name}"));
+    starter::put(
+        &mut change,
+        session.built_in(),
+        starter::StarterKind::Example(name),
+    )?;
+    let example = session
+        .built_in()
+        .catalog
+        .get_dir(format!("examples/{name}"));
     let domain = args
         .domain
         .as_ref()
@@ -45,7 +46,7 @@ pub(super) fn run(
         set(&mut change, CLUSTER, &["name"], &scalar(cluster.as_str()))?;
         enter_authority(session, &mut change, domain, args)?;
         for destination in &args.nodes {
-            let machine = NewMachine::inspect(session, files, destination, &args.trust)?;
+            let machine = NewMachine::inspect(session, destination, &args.trust)?;
             machine.refuse_other_cluster(cluster.as_str())?;
             given.push(machine);
         }

@@ -27,7 +27,7 @@ use super::{BuiltInFiles, Exit};
 /// Git ignores a hook that is not executable, and the files in the program have no modes.
 const HOOK: &str = "hooks/post-receive";
 
-pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InitOptions) -> anyhow::Result<Exit> {
+pub fn run(session: &Checkout, args: &InitOptions) -> anyhow::Result<Exit> {
     let dir = args.dir.as_path();
     if dir.exists()
         && dir
@@ -39,21 +39,21 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InitOptions) -> anyh
         bail!("{} is not empty; give a new or empty folder", dir.display());
     }
     if let Some(name) = &args.example {
-        example::run(session, files, name, args)?;
+        example::run(session, name, args)?;
         return Ok(Exit::Done);
     }
     if let Some(domain) = &args.domain {
-        cluster::run(session, files, dir, domain, args)?;
+        cluster::run(session, dir, domain, args)?;
         return Ok(Exit::Done);
     }
-    write(files, dir)?;
+    write(session.built_in(), dir)?;
     let output = session.console();
     let layout = Layout {
         // The steps are typed in the new folder.
         given: "",
         ..output.layout()
     };
-    output.text(&layout.message(&next_steps(&files.starter, dir)));
+    output.text(&layout.message(&next_steps(&session.built_in().starter, dir)));
     Ok(Exit::Done)
 }
 

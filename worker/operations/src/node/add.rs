@@ -14,7 +14,7 @@ use crate::setup::change::RepoChange;
 use crate::setup::enrol::{NewMachine, NodeChoices};
 use crate::setup::placement::keep_pinned;
 use crate::setup::{dns_records, owner_keys, risks, suitability, yaml_edit};
-use crate::{BuiltInFiles, backup, drill};
+use crate::{backup, drill};
 
 /// The public SSH keys of the workers, as `worker install` records them.
 const WORKER_KEYS: &str = "keys/worker.pub";
@@ -46,7 +46,7 @@ const WITH_QUORUM: [&str; 6] = [
     "rabbitmq",
 ];
 
-pub fn run(session: &Checkout, files: &BuiltInFiles, args: &NodeAddition) -> Result<()> {
+pub fn run(session: &Checkout, args: &NodeAddition) -> Result<()> {
     let mut change = RepoChange::open(session)?;
     let before = change.model()?;
     if let Some(name) = args
@@ -56,7 +56,7 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &NodeAddition) -> Res
     {
         bail!("there is already a node {name}");
     }
-    let machine = NewMachine::inspect(session, files, &args.destination, &args.trust)?;
+    let machine = NewMachine::inspect(session, &args.destination, &args.trust)?;
     let choices = NodeChoices {
         name: args.name.clone(),
         roles: args.roles.iter().map(ToString::to_string).collect(),
@@ -67,7 +67,7 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &NodeAddition) -> Res
     node.notes.extend(accepted);
     node.notes.extend(keep_pinned(&mut change, &before)?);
     node.notes
-        .extend(backup::first::bring(session, files, &mut change)?);
+        .extend(backup::first::bring(session, &mut change)?);
     node.notes.extend(risks::accept_keys_in_swarm(&mut change)?);
     change.make_secrets(session)?;
     change.verify(session)?;

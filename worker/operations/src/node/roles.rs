@@ -7,22 +7,17 @@ use serde_json::Value;
 use windlass_model::ids::NodeName;
 use windlass_report::report::message::{Level, Message, Text};
 
+use crate::backup;
 use crate::checkout::Checkout;
 use crate::remote_worker::deploy_step;
 use crate::setup::change::RepoChange;
 use crate::setup::placement::{add_components, keep_pinned};
 use crate::setup::{risks, yaml_edit};
-use crate::{BuiltInFiles, backup};
 
-pub fn add_with_components(
-    session: &Checkout,
-    files: &BuiltInFiles,
-    names: &[String],
-    nodes: &[NodeName],
-) -> Result<()> {
+pub fn add_with_components(session: &Checkout, names: &[String], nodes: &[NodeName]) -> Result<()> {
     let mut change = RepoChange::open(session)?;
     let before = change.model()?;
-    let mut notes = add_components(session, files, &mut change, names.to_vec())?;
+    let mut notes = add_components(session, &mut change, names.to_vec())?;
     let roles = roles_for(&change, names)?;
     for name in nodes {
         let node = before
@@ -35,7 +30,7 @@ pub fn add_with_components(
         }
     }
     notes.extend(keep_pinned(&mut change, &before)?);
-    notes.extend(backup::first::bring(session, files, &mut change)?);
+    notes.extend(backup::first::bring(session, &mut change)?);
     notes.extend(risks::accept_keys_in_swarm(&mut change)?);
     change.make_secrets(session)?;
     change.verify(session)?;

@@ -4,7 +4,6 @@ use anyhow::Result;
 use windlass_model::pin::{CLUSTER, ComponentPin};
 
 use super::entry::with_pin;
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::copies::installed::installed;
 use crate::copies::update::CopyUpdater;
@@ -19,16 +18,15 @@ pub(crate) struct AddedComponents {
 
 pub(crate) fn add(
     session: &Checkout,
-    files: &BuiltInFiles,
     change: &mut RepoChange,
     names: Vec<String>,
 ) -> Result<AddedComponents> {
-    let catalog = files.components()?;
+    let catalog = session.built_in().components()?;
     let copies = installed(&catalog, change.snapshot())?;
     let updater = CopyUpdater {
         catalog: &catalog,
         repo: session.repo(),
-        built_in: files,
+        built_in: session.built_in(),
         copies: &copies,
         pin: ComponentPin::of(change.snapshot()),
     };

@@ -26,7 +26,7 @@ use super::remote_worker::{
 use super::setup::change::RepoChange;
 use super::setup::{dns_records, git, interruption};
 use super::task::TaskOptions;
-use super::{BuiltInFiles, Exit, pull, remote_worker, task};
+use super::{Exit, pull, remote_worker, task};
 use crate::app::release::followed::newest;
 pub use crate::backup::offsite_copy::OffsiteCopy;
 use machines::LostMachine;
@@ -52,7 +52,6 @@ struct Rebuild<'a> {
 /// `session` must take ordered certificates that it lacks for pending.
 pub fn run<'a>(
     session: &'a Checkout,
-    files: &BuiltInFiles,
     args: &'a RebuildOptions,
     roll_head: RollHead<'a>,
     rolls: &'a dyn WorkerRolls,
@@ -106,13 +105,12 @@ pub fn run<'a>(
         console.error("Nothing was changed.");
         return Ok(Exit::Findings);
     }
-    commit_and_carry_out(&rebuild, files, change, &records)
+    commit_and_carry_out(&rebuild, change, &records)
 }
 
 /// `records` are those that the owner has set so far.
 fn commit_and_carry_out(
     rebuild: &Rebuild<'_>,
-    files: &BuiltInFiles,
     change: RepoChange,
     records: &dns_records::OwnerRecords,
 ) -> Result<Exit> {
@@ -134,7 +132,7 @@ fn commit_and_carry_out(
     if !rebuild.has_survivors() && !changes.is_empty() {
         console.error(&format!("{heading}\n{changes}"));
     }
-    let ended = rebuild.carry_out(files);
+    let ended = rebuild.carry_out();
     console.text(&changes);
     if let Err(error) = ended {
         console.error(&clean_lines(&format!(
@@ -290,17 +288,17 @@ impl Rebuild<'_> {
         Ok(found.collect())
     }
 
-    fn carry_out(&self, files: &BuiltInFiles) -> Result<()> {
+    fn carry_out(&self) -> Result<()> {
         let (session, model) = (self.session, &self.rendered.model);
         let lost = Vec::from_iter(self.lost.keys().cloned());
         if !self.is_restored() {
             self.lost.values().try_for_each(|node| node.mark(false))?;
-            self.restore(files, &lost)?;
+            self.restore(&lost)?;
             self.lost.values().try_for_each(|node| node.mark(true))?;
         }
         let (mut ordered, mut remark) = (BTreeSet::new(), "");
         if self.install.is_some() {
-            self.hand_over(files)?;
+            self.hand_over()?;
             ordered.clone_from(&self.rendered.bundle.pending);
             if self.has_survivors() {
                 ensure!(
@@ -324,14 +322,14 @@ impl Rebuild<'_> {
         Ok(())
     }
 
-    fn restore(&self, files: &BuiltInFiles, lost: &[NodeName]) -> Result<()> {
+    fn restore(&self, lost: &[NodeName]) -> Result<()> {
         let (session, model) = (self.session, &self.rendered.model);
         let start = |left| match self.uses_worker() {
             true => self.rolls.settle(left),
             false => self.step(|| steps::roll(self.roll_head, left)),
         };
         if self.uses_worker() {
-            self.deploy(files, lost)?;
+            self.deploy(lost)?;
         } else {
             start(StepsLeft::BringServicesUp)?;
         }
@@ -351,7 +349,7 @@ impl Rebuild<'_> {
             return restored;
         }
         // The other applications need their certificates meanwhile.
-        self.hand_over(files).context("not all services are up")?;
+        self.hand_over().context("not all services are up")?;
         let advice = "not all services are up. Commit any fix without pushing it, or an application may start without its data";
         restored.context(advice)?;
         bail!(advice)
@@ -367,14 +365,9 @@ impl Rebuild<'_> {
         workers
     }
 
-    fn deploy(&self, files: &BuiltInFiles, lost: &[NodeName]) -> Result<()> {
+    fn deploy(&self, lost: &[NodeName]) -> Result<()> {
         if !self.is_handed_over() {
-            install::run_as_step(
-                self.session,
-                files,
-                &self.args.install,
-                &self.postponed_workers(),
-            )?;
+            install::run_as_step(self.session, &self.args.install, &self.postponed_workers())?;
             self.lost
                 .values()
                 .try_for_each(LostMachine::mark_handed_over)?;
@@ -397,12 +390,12 @@ impl Rebuild<'_> {
     }
 
     /// Installs the workers that are still missing, and pushes.
-    fn hand_over(&self, files: &BuiltInFiles) -> Result<()> {
+    fn hand_over(&self) -> Result<()> {
         let Some(options) = self.install else {
             return Ok(());
         };
         if !self.uses_worker() || !self.postponed_workers().is_empty() {
-            install::run_as_step(self.session, files, options, &[])?;
+            install::run_as_step(self.session, options, &[])?;
             self.lost
                 .values()
                 .try_for_each(LostMachine::mark_handed_over)?;

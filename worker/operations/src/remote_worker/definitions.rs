@@ -9,7 +9,6 @@ use windlass_model::model::{Model, address_of, published_address};
 use super::options::InstallOptions;
 use super::public_keys;
 use super::workers::{ACME_PORT, ROLE, WorkerHost};
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::pins;
 use crate::setup::change::RepoChange;
@@ -19,12 +18,8 @@ const CLUSTER: &str = "cluster.yaml";
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 const ACME_SERVER: [&str; 4] = ["components", "haproxy", "vars", "acme_server"];
 
-pub(super) fn add_component(
-    change: &mut RepoChange,
-    session: &Checkout,
-    files: &BuiltInFiles,
-) -> Result<()> {
-    pins::add::add(session, files, change, vec![ROLE.to_owned()])?;
+pub(super) fn add_component(change: &mut RepoChange, session: &Checkout) -> Result<()> {
+    pins::add::add(session, change, vec![ROLE.to_owned()])?;
     Ok(())
 }
 

@@ -20,7 +20,7 @@ use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::login::{Destination, Login};
 use crate::setup::risks;
-use crate::{BuiltInFiles, Exit, backup, examples};
+use crate::{Exit, backup, examples};
 
 struct Installation<'a> {
     session: &'a Checkout,
@@ -33,9 +33,9 @@ struct Installation<'a> {
     machines: Vec<WorkerMachine>,
 }
 
-pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> Result<Exit> {
+pub fn run(session: &Checkout, args: &InstallOptions) -> Result<Exit> {
     let console = session.console();
-    let Some((message, exit)) = install(session, files, args, &[])? else {
+    let Some((message, exit)) = install(session, args, &[])? else {
         console.error("Nothing was changed.");
         return Ok(Exit::Findings);
     };
@@ -46,11 +46,10 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, args: &InstallOptions) -> R
 /// For a command that pushes next. The nodes in `postponed` lack their broker, and get no worker yet.
 pub(crate) fn run_as_step(
     session: &Checkout,
-    files: &BuiltInFiles,
     args: &InstallOptions,
     postponed: &[NodeName],
 ) -> Result<()> {
-    let (mut message, _) = install(session, files, args, postponed)?.context("it was declined")?;
+    let (mut message, _) = install(session, args, postponed)?.context("it was declined")?;
     message.options.clear();
     session
         .console()
@@ -61,7 +60,6 @@ pub(crate) fn run_as_step(
 /// `None` if the owner declines.
 fn install(
     session: &Checkout,
-    files: &BuiltInFiles,
     args: &InstallOptions,
     postponed: &[NodeName],
 ) -> Result<Option<(Message, Exit)>> {
@@ -71,7 +69,7 @@ fn install(
     if let Some((_, why)) = examples::example_nodes(&model, &SshTarget::all(&model)).pop_first() {
         bail!("{why}");
     }
-    let mut payload = WorkerPayload::gather(session, files, args, &model, &branch)?;
+    let mut payload = WorkerPayload::gather(session, args, &model, &branch)?;
     let mut hosts = workers::defined(&model)?;
     let new = new_hosts(session, args, &model, &hosts)?;
     hosts.extend(new.iter().cloned());
@@ -79,7 +77,7 @@ fn install(
         hosts.len() == 1 || hosts.iter().all(|host| host.node.is_some()),
         "several workers must all be nodes; to move the worker, see `windlass help install`"
     );
-    definitions::add_component(&mut change, session, files)?;
+    definitions::add_component(&mut change, session)?;
     for host in &new {
         definitions::add_worker(&mut change, &model, host)?;
     }

@@ -15,7 +15,6 @@ use windlass_service::config;
 
 use super::options::InstallOptions;
 use super::workers::{ACME_PORT, BARE_REPOSITORY, WorkerHost};
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::copies::builds;
 use crate::copies::set::ComponentSet;
@@ -54,7 +53,6 @@ pub(super) struct WorkerPayload {
 impl WorkerPayload {
     pub(super) fn gather(
         session: &Checkout,
-        built_in: &BuiltInFiles,
         args: &InstallOptions,
         model: &Model,
         branch: &str,
@@ -65,7 +63,7 @@ impl WorkerPayload {
         for (name, text) in PACKAGED {
             payload.add(name, text);
         }
-        let hook = built_in.starter.get_file("hooks/post-receive");
+        let hook = session.built_in().starter.get_file("hooks/post-receive");
         payload.add(
             "post-receive",
             hook.context("the starter has no hook")?.contents(),
@@ -77,7 +75,7 @@ impl WorkerPayload {
             known_hosts("forge", &args.repository_host_key),
         );
         payload.add_ssh_config(model)?;
-        payload.add_saved_build(session, built_in)?;
+        payload.add_saved_build(session)?;
         if let Some(file) = &args.token_file {
             payload.add("replacing/git-token", read(file)?);
         }
@@ -98,8 +96,8 @@ impl WorkerPayload {
     }
 
     /// The pinned components, if they come from an earlier build, which a new worker would lack.
-    fn add_saved_build(&mut self, session: &Checkout, built_in: &BuiltInFiles) -> Result<()> {
-        let catalog = built_in.components()?;
+    fn add_saved_build(&mut self, session: &Checkout) -> Result<()> {
+        let catalog = session.built_in().components()?;
         let pin = ComponentPin::of(&*session.snapshot(None)?);
         let set = pin.and_then(|pin| ComponentSet::pinned(&catalog, &pin));
         if let Some(set) = set.filter(ComponentSet::is_saved_build) {

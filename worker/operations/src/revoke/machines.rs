@@ -15,10 +15,10 @@ use windlass_model::model::revocations::RevokedKey;
 use super::access::{AccessKind, KeyKeeper, KeyRing};
 use crate::checkout::Checkout;
 use crate::console::Console;
+use crate::examples;
 use crate::remote_worker::worker_targets;
 use crate::setup::login::Login;
 use crate::shell_word::quoted;
-use crate::{BuiltInFiles, examples};
 
 /// The component runs the same scripts in rolls.
 const KEYS_SCRIPT: &str = "components/sshd/authorized-keys.sh";
@@ -50,13 +50,8 @@ pub(super) struct ClusterMachines {
 
 impl ClusterMachines {
     /// Adds the machines' keys to `ring`.
-    pub(super) fn inspect(
-        session: &Checkout,
-        files: &BuiltInFiles,
-        model: &Model,
-        ring: &mut KeyRing,
-    ) -> Result<Self> {
-        let script = |path| files.starter_text(path).map(str::to_owned);
+    pub(super) fn inspect(session: &Checkout, model: &Model, ring: &mut KeyRing) -> Result<Self> {
+        let script = |path| session.built_in().starter_text(path).map(str::to_owned);
         let (nodes, workers) = (SshTarget::all(model), worker_targets(model)?);
         let examples = examples::example_nodes(model, &nodes).into_iter();
         let mut machines = Self {

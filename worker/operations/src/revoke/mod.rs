@@ -23,7 +23,7 @@ use crate::checkout::Checkout;
 use crate::remote_worker::{self, WorkerRolls};
 use crate::setup::change::RepoChange;
 use crate::setup::{git, owner_keys};
-use crate::{BuiltInFiles, Exit, backup};
+use crate::{Exit, backup};
 use access::{AccessKind, KeyKeeper, KeyRing};
 use facts::{SecretFacts, SecretReader};
 use history::RevocationHistory;
@@ -68,12 +68,7 @@ struct PreparedRevocation {
     plan: RenewalPlan,
 }
 
-pub fn run(
-    session: &Checkout,
-    files: &BuiltInFiles,
-    args: &RevokeOptions,
-    rolls: &dyn WorkerRolls,
-) -> Result<Exit> {
+pub fn run(session: &Checkout, args: &RevokeOptions, rolls: &dyn WorkerRolls) -> Result<Exit> {
     let (change, console) = (readable_definitions(session)?, session.console());
     let (model, mut ring) = (change.model()?, KeyRing::default());
     for word in &args.keep {
@@ -82,7 +77,7 @@ pub fn run(
         ensure!(exists, "--keep: there is no secret {word:?}");
     }
     definitions::add_keys(&mut ring, &change, &model)?;
-    let machines = ClusterMachines::inspect(session, files, &model, &mut ring)?;
+    let machines = ClusterMachines::inspect(session, &model, &mut ring)?;
     let mut identities = session.age_identities().to_vec();
     if identities.is_empty() && !args.who.is_empty() {
         identities.push(owner_keys::age_key(&[])?);

@@ -22,7 +22,6 @@ use super::login::{Destination, Login};
 use super::suitability::{self, Suitability};
 use super::worker_program::WorkerProgram;
 use super::yaml_edit::{self, scalar};
-use crate::BuiltInFiles;
 use crate::checkout::Checkout;
 use crate::shell_word::quoted;
 
@@ -71,7 +70,6 @@ struct NodeDraft {
 impl NewMachine {
     pub(crate) fn inspect(
         session: &Checkout,
-        files: &BuiltInFiles,
         to: &Destination,
         trust: &HostKeyTrust,
     ) -> Result<Self> {
@@ -80,7 +78,9 @@ impl NewMachine {
         Ok(Self {
             resolved: sockets.map(|socket| socket.ip()).collect(),
             inspection: Inspection::of(&login)?,
-            facts: Suitability::parse(&login.as_root(&suitability::script(files)?, &[])?),
+            facts: Suitability::parse(
+                &login.as_root(&suitability::script(session.built_in())?, &[])?,
+            ),
             login,
         })
     }

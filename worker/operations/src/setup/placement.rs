@@ -15,7 +15,7 @@ use super::addresses::is_global;
 use super::change::RepoChange;
 use super::yaml_edit::{self, scalar};
 use crate::checkout::Checkout;
-use crate::{BuiltInFiles, pins};
+use crate::pins;
 
 const CLUSTER: &str = "cluster.yaml";
 const MESH: &str = "mesh";
@@ -35,11 +35,10 @@ pub(crate) fn is_plain_volume(settings: &Value) -> bool {
 
 pub(crate) fn add_components(
     session: &Checkout,
-    files: &BuiltInFiles,
     change: &mut RepoChange,
     names: Vec<String>,
 ) -> Result<Vec<Text>> {
-    let added = pins::add::add(session, files, change, names)?;
+    let added = pins::add::add(session, change, names)?;
     let mut notes = Vec::new();
     if !added.names.is_empty() {
         let names = Text::list(&added.names, usize::MAX);

@@ -100,7 +100,7 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
     let mut bundle = Bundle::new(inputs.snapshot.commit.clone(), releases);
     bundle.incomplete = missing(&inputs, &bundle, &offered);
     bundle.pending = pending_hosts(&inputs);
-    bundle.ports = offered.ports;
+    (bundle.ports, bundle.remarks) = (offered.ports, offered.remarks);
     // Freeing the values of many sites takes as long as this does.
     (bundle.sources, ()) = rayon::join(|| sources(&inputs, &bundle, &places), || drop(shared));
     let findings = findings.into_iter().chain(needing_action(&inputs, &bundle));
@@ -189,7 +189,7 @@ fn engines<'a>(components: &'a Components, cache: &RenderCache) -> Engines<'a> {
         .collect()
 }
 
-pub(super) fn engine_of(folder: &Folder, cache: &RenderCache) -> Arc<Compiled> {
+fn engine_of(folder: &Folder, cache: &RenderCache) -> Arc<Compiled> {
     let compiled = cache.engines.get(&folder.digest).cloned();
     compiled.unwrap_or_else(|| {
         let (engine, mut findings) = Engine::new(folder);

@@ -66,20 +66,11 @@ pub fn run_component_tests(snapshot: &Snapshot) -> Findings {
         // Rendering the repository loads the components too, and reports these findings.
         return Findings::default();
     }
-    run_loaded(snapshot, &components)
+    run_pending(snapshot, &components, &|_| false)
 }
 
-/// Like `run_component_tests`, for components that loaded without an error.
-pub fn run_loaded(snapshot: &Snapshot, components: &Components) -> Findings {
-    run_changed(snapshot, components, false)
-}
-
-/// If all tests `have_passed` with the same `fixed_inputs`, only those run that read more.
-pub fn run_changed(snapshot: &Snapshot, components: &Components, have_passed: bool) -> Findings {
-    run_pending(snapshot, components, &|_| have_passed)
-}
-
-/// The same for each component that `has_passed` with the same `component_inputs`.
+/// Runs the tests of components that loaded without an error. For one that `has_passed` with the
+/// same `component_inputs` or `fixed_inputs`, only those tests run that read more.
 pub fn run_pending(
     snapshot: &Snapshot,
     components: &Components,
@@ -572,7 +563,7 @@ expect:
             let mut after = before.clone();
             put(&mut after, changed, "text");
             let have_passed = fixed_inputs(&before) == fixed_inputs(&after);
-            run_changed(&after, &component::load(&after).0, have_passed).has_errors()
+            run_pending(&after, &component::load(&after).0, &|_| have_passed).has_errors()
         };
         let isolated = "{ node: vps1, definitions: {} }";
         assert!(!fails(isolated, "README.md"));

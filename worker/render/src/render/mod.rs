@@ -84,7 +84,6 @@ pub use acme_reachability::proven_over_http;
 pub use bundle::{RenderResult, render};
 pub use cache::RenderCache;
 pub use inputs::Inputs;
-pub use remarks::remarks;
 pub use secret_holders::secret_holders;
 pub use typed_vars::{typed_model, variable_findings};
 pub use vars::var;

@@ -12,7 +12,7 @@ use windlass_model::encrypted_secrets::is_name;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::ids::ComponentName;
 use windlass_model::model::clauses::clauses;
-use windlass_model::release::OfferedPort;
+use windlass_model::release::{OfferedPort, Remarks};
 use windlass_model::yaml::nearest;
 
 use super::audience::audience;
@@ -28,9 +28,10 @@ use super::offer_rules::{
 use super::offers::{Offer, OfferMaker, Offering};
 use super::owner_lines::ReadOnce;
 use super::port_collisions::collisions;
+use super::remarks::remarks;
 use super::values::{Named, named};
 use super::{application_files, request_counter};
-use crate::component::offers::PORTS;
+use crate::component::offers::{CAUTIONS, PORTS, SHOWS};
 use crate::component::{Folder, secret_sources};
 
 pub(super) struct Offered {
@@ -38,6 +39,7 @@ pub(super) struct Offered {
     pub(super) ports: Vec<OfferedPort>,
     pub(super) application_files: Vec<Value>,
     pub(super) request_counters: Vec<Value>,
+    pub(super) remarks: Remarks,
     /// What each component's templates see.
     values: BTreeMap<ComponentName, Arc<Named>>,
     secrets: OfferedSecrets,
@@ -101,12 +103,14 @@ impl Offered {
         ));
         let application_files = entries(application_files::LIST).to_vec();
         let request_counters = entries(request_counter::LIST).to_vec();
+        let remarks = remarks(entries(SHOWS), entries(CAUTIONS));
         let secrets = offered_secrets(inputs, &lists);
         let values = values(inputs, engines, lists, &mut findings);
         let offered = Self {
             ports,
             application_files,
             request_counters,
+            remarks,
             values,
             secrets,
         };
@@ -124,21 +128,6 @@ impl Offered {
         let own = self.values.get(folder.name());
         own.map_or_else(|| Named::new(Value::none(), Vec::new()), Arc::clone)
     }
-}
-
-/// What the components with these engines offer on all nodes, each entry with the name of its list.
-pub(super) fn entries(
-    inputs: &Inputs<'_>,
-    engines: &Engines<'_>,
-    nodes: &[NodeScope<'_>],
-) -> Vec<(String, Value)> {
-    let offering = offering(inputs, engines, nodes, &mut Findings::default());
-    let offers = nodes
-        .iter()
-        .flat_map(|node| on_node(inputs, &offering, node).0);
-    offers
-        .map(|offer| (offer.list.to_owned(), offer.value))
-        .collect()
 }
 
 /// The components that offer something on some node.

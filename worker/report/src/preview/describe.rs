@@ -83,9 +83,6 @@ impl Radius {
     fn from_plan(plan: &Plan, base: Option<&Inventory>, target: &Inventory) -> Self {
         let changes = || plan.turns.values().flat_map(|turn| &turn.changes);
         let count = |kinds: &[ChangeKind]| changes().filter(|c| kinds.contains(&c.kind)).count();
-        let gone = |old: &BTreeSet<String>, new: &BTreeSet<String>| {
-            (old.difference(new).count(), old.len())
-        };
         Self {
             nodes: plan.turns.len(),
             of_nodes: plan.turns.len() + plan.unchanged.len() + plan.skipped.len(),
@@ -96,4 +93,9 @@ impl Radius {
             backends: base.map(|base| gone(&base.backends, &target.backends)),
         }
     }
+}
+
+/// How many of `old` are not in `new`, and how many there were.
+fn gone<T: Ord>(old: &BTreeSet<T>, new: &BTreeSet<T>) -> (usize, usize) {
+    (old.difference(new).count(), old.len())
 }

@@ -17,7 +17,7 @@ use super::divergence::Divergence;
 use super::effect::going;
 use super::limits::CommentLimits;
 use super::merging::silent_ports;
-use super::outcome::{MergeResult, PostMerge, Sequel, WaitsFor};
+use super::outcome::{PostMerge, Sequel, WaitsFor};
 use super::refusal::{advice, first_error, reason};
 use super::words::{MOST, capital, nodes, of_nodes, sentence, verb};
 use crate::report::effects::{self, Tense};
@@ -34,19 +34,14 @@ const LATER: &str =
 
 /// The sentences for a forge, which gets only their public parts. `limits` says how people type
 /// commands.
-pub(super) fn describe_roll(result: &MergeResult<'_>, limits: &CommentLimits) -> Message {
-    let outcome = &result.after.outcome.public();
-    let after = PostMerge {
-        outcome,
-        ..result.after
-    };
-    describe_result(&MergeResult { after, ..*result }, limits).public()
+pub(super) fn describe_roll(after: &PostMerge<'_>, limits: &CommentLimits) -> Message {
+    let outcome = &after.outcome.public();
+    describe_result(&PostMerge { outcome, ..*after }, limits).public()
 }
 
-fn describe_result(result: &MergeResult<'_>, limits: &CommentLimits) -> Message {
-    let after = &result.after;
+fn describe_result(after: &PostMerge<'_>, limits: &CommentLimits) -> Message {
     let mut message = describe_outcome(after, limits);
-    match result.sequel {
+    match after.sequel {
         Some(Sequel::Deploying) => {
             let headline = "Deploying: the nodes run the release, but not everything serves yet.";
             return Message::new(Level::Fine, headline)

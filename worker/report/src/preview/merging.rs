@@ -220,7 +220,7 @@ fn before(preview: &Preview) -> Vec<Step> {
         .findings
         .iter()
         .all(|it| it.finding.code != SILENCED);
-    steps.extend(effects::advice_for(&preview.effects, keeps_serving));
+    steps.extend(effects::advice(&preview.effects, keeps_serving));
     let is_alone = preview.held.is_none() && preview.broken.is_none() && preview.blocked.is_none();
     let is_told = is_alone && preview.effects.is_empty();
     steps.extend(by_hand::kept(preview, is_told).map(Step::new));

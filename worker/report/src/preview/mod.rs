@@ -53,12 +53,12 @@ pub use comment::{ClosedReason, closed_comment, comment, comment_waiting};
 pub use limits::{CommentLimits, ForgeKind};
 pub use marks::{CommentMetadata, is_preview_comment};
 pub use merging::describe_merge;
-pub use outcome::{Culprit, MergeResult, PostMerge, Sequel, repeats, waits};
-pub use post_merge::{comment_merged, notice, noticed, post_merge, result_comment, result_notice};
+pub use outcome::{Culprit, PostMerge, Sequel, repeats, waits};
+pub use post_merge::{comment_merged, noticed, result_comment, result_notice};
 pub use reply::{answered_comment, reply};
 pub use status::{
-    CommitState, CommitStatus, TypedCommand, result_status, status, status_after, status_merged,
-    status_typed, status_waiting,
+    CommitState, CommitStatus, TypedCommand, result_status, status, status_merged, status_typed,
+    status_waiting,
 };
 pub use verdict::counted;
 

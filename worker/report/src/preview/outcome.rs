@@ -24,17 +24,11 @@ pub struct PostMerge<'a> {
     /// A person read that plan, and released it.
     pub released: bool,
     pub outcome: &'a Outcome,
+    /// What the branch's other rolls add. `None`: the outcome says it all.
+    pub sequel: Option<&'a Sequel>,
     /// Names the roll in hidden lines, so that people are told of it once. Empty: nobody gets a
     /// notice.
     pub roll: &'a str,
-}
-
-/// The roll after the merge, among the branch's other rolls.
-#[derive(Debug, Clone, Copy)]
-pub struct MergeResult<'a> {
-    pub after: PostMerge<'a>,
-    /// `None`: the outcome says it all.
-    pub sequel: Option<&'a Sequel>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -62,15 +56,6 @@ impl std::fmt::Display for Culprit {
         match self.pull_request {
             Some(number) => write!(f, "pull request {number}"),
             None => write!(f, "commit {}", short_commit(&self.commit)),
-        }
-    }
-}
-
-impl<'a> MergeResult<'a> {
-    pub(super) fn alone(after: PostMerge<'a>) -> Self {
-        Self {
-            after,
-            sequel: None,
         }
     }
 }

@@ -11,7 +11,7 @@ use super::limits::CommentLimits;
 use super::markdown::fence;
 use super::marks::{CommentMetadata, is_word};
 use super::merged::{describe_roll, held};
-use super::outcome::{MergeResult, PostMerge, WaitsFor, needs_a_person, waits};
+use super::outcome::{PostMerge, WaitsFor, needs_a_person, waits};
 use super::part::CommentPart;
 use super::refusal::first_error;
 use super::words::sentence;
@@ -19,25 +19,20 @@ use super::{Preview, RenderedFinding, commands, differences};
 use crate::report::message::{Level, Message, Text};
 use crate::report::public::Public as _;
 
-pub fn post_merge(after: PostMerge<'_>, limits: &CommentLimits) -> String {
-    result_comment(&MergeResult::alone(after), limits)
-}
-
-pub fn result_comment(result: &MergeResult<'_>, limits: &CommentLimits) -> String {
-    let after = result.after;
+pub fn result_comment(after: &PostMerge<'_>, limits: &CommentLimits) -> String {
     let PostMerge {
         reviewed, outcome, ..
-    } = after;
-    let message = describe_roll(result, limits);
+    } = *after;
+    let message = describe_roll(after, limits);
     let shown = after.planned.unwrap_or(reviewed);
     let mut mark = CommentMetadata::of(reviewed);
     mark.told = Some(after.roll.to_owned());
     if let Some(planned) = after.planned.filter(|_| waits(outcome)) {
         (mark.waits, mark.waits_whole) = (planned.bundle, planned.whole);
     }
-    let is_of_review = WaitsFor::of(&after) == Some(WaitsFor::Review);
+    let is_of_review = WaitsFor::of(after) == Some(WaitsFor::Review);
     let block = match (outcome, after.planned) {
-        _ if result.sequel.is_some() => None,
+        _ if after.sequel.is_some() => None,
         (_, Some(planned)) if is_of_review => outside(&unreviewed(reviewed, planned)),
         (Outcome::Refused { .. }, _) if waits(outcome) => outside(&shown.effects),
         (Outcome::Refused { findings }, _) => first_error(findings).map(|error| {
@@ -127,16 +122,11 @@ fn before_roll(reviewed: &Preview, holder: Option<&str>, limits: &CommentLimits)
 
 /// A new comment for somebody who must act, because edits send no mail; `None` where nobody must.
 /// Its hidden line names the roll, so that each worker finds the comment and writes no second one.
-pub fn notice(after: &PostMerge<'_>, limits: &CommentLimits) -> Option<String> {
-    result_notice(&MergeResult::alone(*after), limits)
-}
-
-pub fn result_notice(result: &MergeResult<'_>, limits: &CommentLimits) -> Option<String> {
-    let after = &result.after;
+pub fn result_notice(after: &PostMerge<'_>, limits: &CommentLimits) -> Option<String> {
     if !is_word(after.roll) || !needs_a_person(after) {
         return None;
     }
-    let message = describe_roll(result, limits);
+    let message = describe_roll(after, limits);
     let cluster = &after.reviewed.cluster;
     let first = first_line(cluster, &message, limits);
     let text = format!(

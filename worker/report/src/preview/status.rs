@@ -8,7 +8,7 @@ use windlass_model::ids::ClusterName;
 
 use super::merged::describe_roll;
 use super::merging::unheld;
-use super::outcome::{MergeResult, PostMerge, Sequel, WaitsFor, waits};
+use super::outcome::{PostMerge, Sequel, WaitsFor, waits};
 use super::refusal::{first_error, reason};
 use super::{CommentLimits, ForgeKind, Preview, Verdict, counted};
 use crate::report::escape::clean;
@@ -175,16 +175,12 @@ fn held_by(who: &str) -> String {
     format!("merged, on hold by {who} until someone comments \"windlass release\"")
 }
 
-pub fn status_after(after: &PostMerge<'_>) -> CommitStatus {
-    result_status(&MergeResult::alone(*after))
-}
-
-pub fn result_status(result: &MergeResult<'_>) -> CommitStatus {
-    let (after, outcome) = (&result.after, result.after.outcome);
+pub fn result_status(after: &PostMerge<'_>) -> CommitStatus {
+    let outcome = after.outcome;
     let is_reverted =
-        matches!(result.sequel, Some(Sequel::Later { fate, .. }) if *fate == ChangeFate::Reverted);
+        matches!(after.sequel, Some(Sequel::Later { fate, .. }) if *fate == ChangeFate::Reverted);
     let state = match outcome {
-        _ if result.sequel == Some(&Sequel::Deploying) => CommitState::Pending,
+        _ if after.sequel == Some(&Sequel::Deploying) => CommitState::Pending,
         _ if is_reverted => CommitState::Failure,
         _ if waits(outcome) || outcome.waits_for_action() => CommitState::Pending,
         // The newer commit's roll contains it, and reports the outcome.
@@ -196,7 +192,7 @@ pub fn result_status(result: &MergeResult<'_>) -> CommitStatus {
         Outcome::Stuck { .. } => CommitState::Error,
     };
     // The commands in its sentences are not for a status.
-    let message = describe_roll(result, &CommentLimits::for_forge(ForgeKind::GitHub));
+    let message = describe_roll(after, &CommentLimits::for_forge(ForgeKind::GitHub));
     let headline = short(&message.headline);
     let words = match WaitsFor::of(after) {
         Some(WaitsFor::Holder(who)) => held_by(who),

@@ -15,8 +15,7 @@ mod shown;
 mod sites;
 mod zones;
 
-pub use advice::advice;
-pub(crate) use advice::advice_for;
+pub(crate) use advice::advice;
 pub use fact::Tense;
 pub use lines::lines;
 

@@ -217,19 +217,5 @@ pub fn chosen(standing: &Standing, node: &NodeName, given_up: &[NodeName]) -> Me
         .step(Step::new("The members report:").evidence(answers(standing)))
 }
 
-/// Why `windlass bootstrap` is refused.
-pub fn not_chosen(standing: &Standing, node: &NodeName) -> Message {
-    let name = &standing.component;
-    let why = match standing.is_down() {
-        true => "it does not respond, does not have the component, or a step is in progress",
-        false => "others serve without it, or a step is in progress",
-    };
-    Message::new(
-        Level::Attention,
-        format!("{name} cannot be bootstrapped from {node}: {why}."),
-    )
-    .step(Step::new("The members report:").evidence(answers(standing)))
-}
-
 #[cfg(test)]
 mod tests;

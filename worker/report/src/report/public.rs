@@ -9,10 +9,8 @@ use windlass_engine::outcome::{Outcome, RollFailure};
 use windlass_engine::regression::Regression;
 use windlass_model::codes::nodes::STEP_FAILED;
 use windlass_model::finding::Finding;
-use windlass_model::reason::{CommandEnd, ExplainedFailure};
+use windlass_model::reason::{CommandEnd, ExplainedFailure, UnnamedRoute};
 
-/// Precedes a route in a sentence. Stored reports have these words, so they must not change.
-pub(super) const REQUESTS_FOR: &str = "requests for ";
 /// Takes the place of a cause, so that the reason keeps its form and its command.
 const WITHHELD: &str = "(withheld)";
 
@@ -35,23 +33,7 @@ pub fn public_reason(reason: &str) -> String {
             shortest.unwrap_or(reason).to_owned()
         }
     };
-    without_path(&kept)
-}
-
-fn without_path(reason: &str) -> String {
-    let parts = reason.split(REQUESTS_FOR).enumerate();
-    let parts = parts.map(|(index, part)| match part.split_once(" /") {
-        Some((method, path)) if index > 0 && method.bytes().all(|it| it.is_ascii_uppercase()) => {
-            unnamed_route(method) + path.trim_start_matches(|c| c != ' ')
-        }
-        _ => part.to_owned(),
-    });
-    Vec::from_iter(parts).join(REQUESTS_FOR)
-}
-
-/// What the public reads in place of a route.
-pub(super) fn unnamed_route(method: &str) -> String {
-    format!("one {method} route")
+    UnnamedRoute::replace_all(&kept)
 }
 
 impl Public for Outcome {

@@ -42,7 +42,7 @@ impl Dns01Records {
         }
     }
 
-    /// Sets the DNS provider for the following orders; `DesiredCertificate` has no field for it.
+    /// Sets the DNS provider for the following orders.
     pub(crate) fn configure(&self, model: &Model, materials: &RenderSecrets) {
         *self.provider.lock() = model.dns_provider().map(|provider| {
             let secret = provider

@@ -193,10 +193,8 @@ impl<F: Fleet> Planning<'_, F> {
         };
         observe::inspect(&nodes, &rendered.bundle, &mut observed).await;
         tracing::debug!(cluster = %self.cluster, "queried the members");
-        let context = plan::PlanningContext::new(&rendered.model, Some(&rendered.components))
-            .with_release_fences(fences);
         let mut plan = self
-            .plan(&prepared, rendered, context, &mut observed, cause)
+            .plan(&prepared, rendered, &fences, &mut observed, cause)
             .await?;
         if choice.purpose == RollPurpose::Alone {
             let others = plan
@@ -277,7 +275,7 @@ impl<F: Fleet> Planning<'_, F> {
         &self,
         prepared: &PreparedCommit,
         rendered: &RenderedCommit,
-        context: plan::PlanningContext,
+        release_fences: &BTreeMap<NodeName, u64>,
         observed: &mut Observed,
         cause: RollCause,
     ) -> Result<Plan, EventError> {
@@ -285,7 +283,10 @@ impl<F: Fleet> Planning<'_, F> {
         let (store, cluster, commit) = (self.store, self.cluster, &prepared.snapshot.commit);
         let before = moved_nodes::before(self.pipeline, fleet, observed, rendered).await;
         let (model, base) = before.unzip();
-        let context = &context.with_base(model.as_deref(), Some(&rendered.components));
+        let components = Some(&*rendered.components);
+        let base_instances = model
+            .as_deref()
+            .map(|model| plan::InstanceChecks::new(model, components));
         let record = store.cluster(cluster).await?;
         let digest = rendered.bundle.digest;
         let tried = store.tried(cluster, digest).await?;
@@ -294,23 +295,22 @@ impl<F: Fleet> Planning<'_, F> {
             true => BTreeSet::new(),
             false => quarantine::of_commit(store, cluster, commit).await?,
         };
-        let mut plan = plan::make_with(
-            &plan::Input {
-                quarantined: &quarantined,
-                tried,
-                settled: record.rolled.as_ref() == Some(commit),
-                retry: cause == RollCause::Retry,
-                ..plan::Input::new(
-                    &Outline::from_model(&rendered.model),
-                    &rendered.bundle,
-                    &prepared.snapshot.subject,
-                    observed,
-                    base.as_ref(),
-                    Timestamp::now(),
-                )
-            },
-            context,
-        );
+        let mut plan = plan::make(&plan::Input {
+            base_instances: base_instances.as_ref(),
+            release_fences,
+            quarantined: &quarantined,
+            tried,
+            settled: record.rolled.as_ref() == Some(commit),
+            retry: cause == RollCause::Retry,
+            ..plan::Input::new(
+                &Outline::new(&rendered.model, components),
+                &rendered.bundle,
+                &prepared.snapshot.subject,
+                observed,
+                base.as_ref(),
+                Timestamp::now(),
+            )
+        });
         zone_serials::add_known_serials(&mut plan, &rendered.bundle, &*fleet.prober()).await;
         let is_held = |finding: &Finding| finding.code == plan_codes::QUARANTINED;
         if tried.is_none() && plan.findings.iter().any(is_held) {

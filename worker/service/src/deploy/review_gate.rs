@@ -286,8 +286,9 @@ impl<N: NodeReader> PlanContext<'_, N> {
         if let Some(base) = &base {
             let result = (&*rendered.model, &*rendered.bundle);
             let bundle = before.as_ref().map(|before| &*before.bundle);
-            let between =
-                |before: &RenderedCommit| shown_between(&before.remarks(), &rendered.remarks());
+            let between = |before: &RenderedCommit| {
+                shown_between(&before.bundle.remarks, &rendered.bundle.remarks)
+            };
             let shows = before.as_ref().map(between).unwrap_or_default();
             preview.effects = outside::changes((base, bundle), result, shows);
         }

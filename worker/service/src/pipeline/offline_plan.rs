@@ -24,7 +24,7 @@ pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan
             NodeObservation::State(Box::new(assumed_state(release, now))),
         )
     });
-    let mut outline = Outline::from_model(&head.model);
+    let mut outline = Outline::new(&head.model, Some(&head.components));
     if base.model.cluster.name == head.model.cluster.name {
         // No node was asked whether it has the new name.
         outline.renamed_from = None;
@@ -35,16 +35,12 @@ pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan
     };
     let before = Inventory::before(&base.model, &head.model);
     let (bundle, before) = (&head.bundle, Some(&before));
-    let context = plan::PlanningContext::new(&head.model, Some(&head.components));
-    let mut plan = plan::make_with(
-        &plan::Input {
-            // Without the keys of secrets a plan is still useful; it is never rolled.
-            incomplete: false,
-            ..plan::Input::new(&outline, bundle, subject, &observed, before, now)
-        },
-        &context,
-    );
-    plan.add_cautions(&head.remarks());
+    let mut plan = plan::make(&plan::Input {
+        // Without the keys of secrets a plan is still useful; it is never rolled.
+        incomplete: false,
+        ..plan::Input::new(&outline, bundle, subject, &observed, before, now)
+    });
+    plan.add_cautions(&head.bundle.remarks);
     plan
 }
 

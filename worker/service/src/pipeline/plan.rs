@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use windlass_adapters::ports::NodeReader;
 use windlass_engine::observed::Observed;
 use windlass_engine::plan::harm::DefinitionChange;
-use windlass_engine::plan::{self, Adopt, Inventory, Outline, Plan, PlanningContext};
+use windlass_engine::plan::{self, Adopt, InstanceChecks, Inventory, Outline, Plan};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{Digest, NodeName, NodePath};
 use windlass_model::model::regressions::RegressionId;
@@ -25,33 +25,36 @@ pub struct PlanOptions {
     pub adopt: Adopt,
 }
 
-/// `base` returns another commit's inventory, if that commit can still be read.
+/// `base_model` is that of the commit which the nodes hold. `base` returns another commit's
+/// inventory, if that commit can still be read.
 pub fn make(
     observed: &Observed,
     prepared: &PreparedCommit,
     rendered: &RenderedCommit,
     options: &PlanOptions,
-    context: &PlanningContext,
+    release_fences: &BTreeMap<NodeName, u64>,
+    base_model: Option<&Model>,
     base: impl FnOnce(&str) -> Option<Inventory>,
 ) -> Plan {
     let base = plan::base_commit(observed).and_then(base);
-    let mut plan = plan::make_with(
-        &plan::Input {
-            retry: options.retry,
-            adopt: &options.adopt,
-            ..plan::Input::new(
-                &Outline::from_model(&rendered.model),
-                &rendered.bundle,
-                &prepared.snapshot.subject,
-                observed,
-                base.as_ref(),
-                Timestamp::now(),
-            )
-        },
-        context,
-    );
+    let components = Some(&*rendered.components);
+    let base_instances = base_model.map(|model| InstanceChecks::new(model, components));
+    let mut plan = plan::make(&plan::Input {
+        base_instances: base_instances.as_ref(),
+        release_fences,
+        retry: options.retry,
+        adopt: &options.adopt,
+        ..plan::Input::new(
+            &Outline::new(&rendered.model, components),
+            &rendered.bundle,
+            &prepared.snapshot.subject,
+            observed,
+            base.as_ref(),
+            Timestamp::now(),
+        )
+    });
     if !plan.turns.is_empty() {
-        plan.add_cautions(&rendered.remarks());
+        plan.add_cautions(&rendered.bundle.remarks);
     }
     plan
 }
@@ -83,17 +86,14 @@ pub(crate) fn of_pull_request(
     observed: &Observed,
     base: &Inventory,
 ) -> Plan {
-    plan::make_with(
-        &plan::Input::new(
-            &Outline::from_model(model),
-            bundle,
-            &snapshot.subject,
-            observed,
-            Some(base),
-            Timestamp::now(),
-        ),
-        &PlanningContext::new(model, None),
-    )
+    plan::make(&plan::Input::new(
+        &Outline::new(model, None),
+        bundle,
+        &snapshot.subject,
+        observed,
+        Some(base),
+        Timestamp::now(),
+    ))
 }
 
 /// Reads from the nodes the files that the plan replaces or removes, except secret ones. A file

@@ -18,7 +18,7 @@ use windlass_model::finding::Findings;
 use windlass_model::ids::Digest;
 use windlass_model::model::{self, Model};
 use windlass_model::pin;
-use windlass_model::release::{Bundle, Remarks};
+use windlass_model::release::Bundle;
 use windlass_model::snapshot::Snapshot;
 use windlass_render::check::located;
 use windlass_render::component::{self, Components};
@@ -57,11 +57,6 @@ pub struct RenderedCommit {
 impl RenderedCommit {
     pub fn comparison(&self, plan: &Plan) -> Comparison {
         Comparison::new(&self.model, &self.components, &self.bundle, plan)
-    }
-
-    /// Renders `offers.shows` and `offers.cautions`.
-    pub fn remarks(&self) -> Remarks {
-        render::remarks(&self.model, &self.components)
     }
 }
 

@@ -11,7 +11,7 @@ use windlass_model::finding::{Finding, Findings};
 use windlass_model::gate::Sources;
 use windlass_model::ids::Digest;
 use windlass_model::model;
-use windlass_model::release::{Bundle, OfferedPort, Release, ReleaseMeta};
+use windlass_model::release::{Bundle, OfferedPort, Release, ReleaseMeta, Remarks};
 use windlass_model::secrets::{CertificateFacts, RenderSecrets, SecretText};
 use windlass_model::snapshot::{Snapshot, SnapshotEntry};
 use windlass_render::component;
@@ -56,6 +56,7 @@ struct BundleHead {
     pending: BTreeSet<String>,
     ports: Vec<OfferedPort>,
     sources: Sources,
+    remarks: Remarks,
 }
 
 /// The limited process' side. Its parent reports the findings of loading.
@@ -171,6 +172,7 @@ fn write_result(mut output: impl Write, result: &RenderResult) -> Result<()> {
         pending: bundle.pending.clone(),
         ports: bundle.ports.clone(),
         sources: bundle.sources.clone(),
+        remarks: bundle.remarks.clone(),
     });
     ipc::write(&mut output, &(&result.findings, head), [])?;
     for release in result
@@ -211,6 +213,7 @@ fn read_bundle(mut input: impl Read, head: BundleHead) -> Result<Bundle> {
         pending: head.pending,
         ports: head.ports,
         sources: head.sources,
+        remarks: head.remarks,
         ..Bundle::new(head.commit, releases)
     })
 }

@@ -23,8 +23,6 @@ pub(super) struct Baseline {
     pub(super) model: Option<Arc<Model>>,
     /// Absent if neither of them renders.
     pub(super) bundle: Option<Bundle>,
-    /// Of the same commit as `bundle`.
-    pub(super) remarks: Remarks,
     /// Why the branch does not render. The commit rolled out last then takes its place, so that a
     /// pull request which repairs the branch gets a preview too.
     pub(super) broken: Option<String>,
@@ -50,8 +48,8 @@ impl Baseline {
 
     /// What a base that does not render shows is unknown, so nothing is called new then.
     pub(super) fn shown_in(&self, result: &Remarks) -> Vec<PublicChange> {
-        match self.bundle {
-            Some(_) => shown_between(&self.remarks, result),
+        match &self.bundle {
+            Some(bundle) => shown_between(&bundle.remarks, result),
             None => Vec::new(),
         }
     }

@@ -72,7 +72,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
                 // The branch's own model has the nodes' latest addresses, so it is used if it
                 // loads.
                 read.model = read.model.or(last.model);
-                (read.bundle, read.remarks) = (last.bundle, last.remarks);
+                read.bundle = last.bundle;
             }
         }
         let base = Arc::new(read);
@@ -130,7 +130,6 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let baseline = Baseline {
             model: load(&snapshot).await?,
             bundle: answer.bundle,
-            remarks: answer.remarks,
             broken,
             findings: answer.findings,
             stand_ins: stand_ins.clone(),

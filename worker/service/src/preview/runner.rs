@@ -13,7 +13,7 @@ use windlass_engine::roll::history::narrow_reasons;
 use windlass_model::codes::checks;
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::model::Model;
-use windlass_model::release::{Bundle, Remarks};
+use windlass_model::release::Bundle;
 use windlass_model::snapshot::Snapshot;
 use windlass_render::check::located;
 use windlass_report::preview::built_in::UpdateBundles;
@@ -59,7 +59,6 @@ const NO_CLUSTER: &str = "it defines no cluster that can be read";
 #[derive(Clone, Copy)]
 struct RenderedHead<'a> {
     bundle: &'a Bundle,
-    remarks: &'a Remarks,
     snapshot: &'a Snapshot,
 }
 
@@ -76,7 +75,7 @@ impl RenderedHead<'_> {
             None => commands::of_nodes(observed),
         };
         preview.commands = commands::changes(&commands, &commands::of_bundle(self.bundle));
-        let shown = live.shown_in(self.remarks);
+        let shown = live.shown_in(&self.bundle.remarks);
         preview.effects =
             outside::changes((old, live.bundle.as_ref()), (model, self.bundle), shown);
     }
@@ -171,11 +170,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         );
         let answers = asked?;
         preview.broken.clone_from(&answers.baseline.broken);
-        let RenderResponse {
-            findings,
-            bundle,
-            remarks,
-        } = rendered.map_err(error_text)?;
+        let RenderResponse { findings, bundle } = rendered.map_err(error_text)?;
         let findings = without_warnings_of(findings, &answers.baseline.findings);
         assemble::findings(preview, &findings, &snapshot);
         let Some(head) = bundle.filter(|_| !preview.has_errors()) else {
@@ -186,7 +181,6 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let how = (is_trusted, cancel);
         let head = RenderedHead {
             bundle: &head,
-            remarks: &remarks,
             snapshot: &snapshot,
         };
         self.plan(preview, answers, head, how).await
@@ -245,7 +239,7 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         let inventory = Inventory::before(old, &model);
         let mut plan = of_pull_request(&model, &kept, snapshot, &observed, &inventory);
         narrow_reasons(&mut plan, &base.snapshot, snapshot);
-        plan.add_cautions(rendered.remarks);
+        plan.add_cautions(&rendered.bundle.remarks);
         harm::add_warnings(&mut plan, old, (&model, head));
         findings.extend(plan.findings.clone());
         findings.extend(live.data_warnings(&model, snapshot));

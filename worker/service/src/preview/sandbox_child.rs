@@ -39,11 +39,10 @@ pub fn run(input: impl Read, output: impl Write) -> anyhow::Result<()> {
         response.findings.extend(rendered.findings);
         response.bundle = rendered.bundle;
         if response.bundle.is_some() {
-            response.remarks = render::remarks(&model, &components);
-            response.findings.extend(component_test_runner::run_changed(
+            response.findings.extend(component_test_runner::run_pending(
                 &snapshot,
                 &components,
-                have_tests_passed,
+                &|_| have_tests_passed,
             ));
         }
     }

@@ -104,6 +104,6 @@ fn endless(limit: &str) -> RenderResponse {
     );
     RenderResponse {
         findings: [finding].into_iter().collect(),
-        ..RenderResponse::default()
+        bundle: None,
     }
 }

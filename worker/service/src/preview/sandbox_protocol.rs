@@ -29,15 +29,12 @@ pub(super) struct RenderRequest {
 pub(super) struct RenderResponse {
     pub(super) findings: Findings,
     pub(super) bundle: Option<Bundle>,
-    pub(super) remarks: Remarks,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Head {
     findings: Findings,
     bundle: Option<Meta>,
-    #[serde(default)]
-    remarks: Remarks,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -47,6 +44,7 @@ struct Meta {
     incomplete: Findings,
     pending: BTreeSet<String>,
     ports: Vec<OfferedPort>,
+    remarks: Remarks,
 }
 
 pub(super) fn encode_request(
@@ -93,11 +91,11 @@ pub(super) fn encode_response(answer: &RenderResponse, output: impl Write) -> Re
         incomplete: bundle.incomplete.iter().cloned().collect(),
         pending: bundle.pending.clone(),
         ports: bundle.ports.clone(),
+        remarks: bundle.remarks.clone(),
     };
     let head = Head {
         findings: answer.findings.clone(),
         bundle: bundle.map(meta),
-        remarks: answer.remarks.clone(),
     };
     ipc::write(output, &head, contents.into_values())
 }
@@ -117,7 +115,6 @@ pub(super) fn decode_response(bytes: &[u8]) -> Result<RenderResponse> {
     Ok(RenderResponse {
         findings: head.findings,
         bundle,
-        remarks: head.remarks,
     })
 }
 
@@ -141,6 +138,7 @@ fn bundle(meta: Meta, contents: &BTreeMap<Digest, Arc<[u8]>>) -> Result<Bundle> 
     let mut bundle = Bundle::new(meta.commit, releases);
     bundle.incomplete = meta.incomplete.into_iter().collect();
     bundle.pending = meta.pending;
+    bundle.remarks = meta.remarks;
     if let Some(port) = meta.ports.iter().find(|port| !is_possible(port, &bundle)) {
         let message = format!("{} cannot offer a port as it says", port.component);
         return Err(Error::new(ErrorKind::InvalidData, message));

@@ -15,8 +15,8 @@ use windlass_engine::plan::ReviewState;
 use windlass_model::finding::Severity;
 use windlass_model::ids::{Digest, is_full_commit};
 use windlass_report::preview::{
-    CommentMetadata, MergeResult, PostMerge, Preview, PullRequest, Sequel, Verdict, comment_merged,
-    noticed, repeats, result_comment, result_notice, result_status, status_merged, waits,
+    CommentMetadata, PostMerge, Preview, PullRequest, Sequel, Verdict, comment_merged, noticed,
+    repeats, result_comment, result_notice, result_status, status_merged, waits,
 };
 
 use super::handler::{Previewer, PullRequestHandler, is_final};
@@ -84,10 +84,10 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             planned: None,
             released: false,
             outcome: &report.outcome,
+            sequel: self.is_deploying(report).then_some(&Sequel::Deploying),
             roll: "",
         };
-        let sequel = self.is_deploying(report).then_some(&Sequel::Deploying);
-        let status = result_status(&MergeResult { after, sequel });
+        let status = result_status(&after);
         let mut of_branch = PullRequestRecord::new(0);
         of_branch.merged = Some(report.commit.clone());
         self.set_status(&report.commit, &mut of_branch, status, None)
@@ -164,16 +164,13 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
                 planned: planned.as_ref(),
                 released: known.waits.is_some(),
                 outcome: &report.outcome,
+                sequel: sequel.as_ref(),
                 roll: &roll,
             };
-            let result = MergeResult {
-                after,
-                sequel: sequel.as_ref(),
-            };
-            let text = result_comment(&result, &self.limits);
+            let text = result_comment(&after, &self.limits);
             let quiet = (quiet || nothing) && planned.is_none();
             let is_new = self.say_in_place(&mut known, &text, quiet).await?;
-            let status = result_status(&result);
+            let status = result_status(&after);
             let page = planned.as_ref().unwrap_or(&preview).page.as_deref();
             self.set_status(&request.head, &mut known, status.clone(), page)
                 .await?;
@@ -185,7 +182,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
             }
             // A new comment is a notice by itself.
             if !is_new {
-                self.notify(request.number, &result).await?;
+                self.notify(request.number, &after).await?;
             }
             if !has_ended {
                 return Ok(self
@@ -206,11 +203,11 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
     }
 
     /// Writes the notice, if a person must act and was not told of it yet.
-    async fn notify(&self, request: u64, result: &MergeResult<'_>) -> Result<(), EventError> {
-        let Some(text) = result_notice(result, &self.limits) else {
+    async fn notify(&self, request: u64, after: &PostMerge<'_>) -> Result<(), EventError> {
+        let Some(text) = result_notice(after, &self.limits) else {
             return Ok(());
         };
-        let is_it = |text: &str| noticed(text, &self.cluster) == Some(result.after.roll);
+        let is_it = |text: &str| noticed(text, &self.cluster) == Some(after.roll);
         self.write_once(request, &text, is_it).await
     }
 

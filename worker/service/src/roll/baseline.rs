@@ -161,24 +161,7 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
         let (_, output) = timeout(limit, running).await.ok()?.ok()?;
         Some(output)
     }
-}
 
-/// `redials` begins only if `first` takes a while. Its answers come last, and so replace silence.
-async fn with_redials(
-    first: impl Future<Output = Answers>,
-    redials: impl Future<Output = Answers>,
-) -> Answers {
-    let mut first = Box::pin(first);
-    if let Ok(answers) = timeout(REDIAL_AFTER, &mut first).await {
-        return answers;
-    }
-    let (mut answers, mut again) = tokio::join!(first, redials);
-    again.retain(|(_, answer)| matches!(answer, ProbeAnswer::Open | ProbeAnswer::Refused));
-    answers.extend(again);
-    answers
-}
-
-impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
     /// Adds the first part of what each turn is compared with: the machines' facts, which staging
     /// may change by installing packages.
     pub async fn add_baseline(
@@ -200,6 +183,21 @@ impl<N: NodeWriter, P: Prober> Probes<'_, N, P> {
             baseline.store_in(plan);
         }
     }
+}
+
+/// `redials` begins only if `first` takes a while. Its answers come last, and so replace silence.
+async fn with_redials(
+    first: impl Future<Output = Answers>,
+    redials: impl Future<Output = Answers>,
+) -> Answers {
+    let mut first = Box::pin(first);
+    if let Ok(answers) = timeout(REDIAL_AFTER, &mut first).await {
+        return answers;
+    }
+    let (mut answers, mut again) = tokio::join!(first, redials);
+    again.retain(|(_, answer)| matches!(answer, ProbeAnswer::Open | ProbeAnswer::Refused));
+    answers.extend(again);
+    answers
 }
 
 #[cfg(test)]

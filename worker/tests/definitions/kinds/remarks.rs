@@ -1,9 +1,6 @@
 //! `offers.shows` and `offers.cautions`.
 
 use windlass_engine::effects::shown_between;
-use windlass_model::model;
-use windlass_render::component;
-use windlass_render::render::remarks;
 use windlass_report::preview::{CommentLimits, ForgeKind, Preview, PullRequest, Verdict, comment};
 
 use super::{COMPONENT, SCHEMA, findings, repository};
@@ -60,11 +57,9 @@ fn diff_says_what_comes_changes_and_goes() {
 #[test]
 fn a_stored_preview_has_them_under_a_key_of_their_own_and_a_comment_as_text() {
     let [base, result] = ["version: 1", "version: '``` <b>@all</b>'"].map(|text| {
-        let snapshot = repository("{}", KEYS, &[("apps/shop.yaml", text)]).snapshot;
-        remarks(
-            &model::load(&snapshot).model.unwrap(),
-            &component::load(&snapshot).0,
-        )
+        repository("{}", KEYS, &[("apps/shop.yaml", text)])
+            .bundle()
+            .remarks
     });
     let pull_request = PullRequest {
         number: 1,

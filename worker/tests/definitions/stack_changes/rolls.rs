@@ -41,7 +41,7 @@ pub(super) fn plan(old: &Bundle, new: &Repository) -> (Plan, Bundle) {
         ..Observed::default()
     };
     let model = model::load(&new.snapshot).model.unwrap();
-    let (outline, bundle) = (Outline::from_model(&model), new.bundle());
+    let (outline, bundle) = (Outline::new(&model, None), new.bundle());
     let plan = plan::make(&Input::new(&outline, &bundle, "", &observed, None, NOW));
     assert!(!plan.turns.is_empty());
     (plan, bundle)

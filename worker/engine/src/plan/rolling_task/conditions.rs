@@ -12,7 +12,6 @@ use windlass_render::component::Components;
 
 use crate::members::{AnswerWord, Machines, StoredRecord};
 use crate::observed::{NodeObservation, NodeState, Observed, UnusableRelease};
-use crate::plan::context::PlanningContext;
 use crate::plan::guards::is_amid_a_turn;
 use crate::plan::outline::Outline;
 use crate::plan::site_gates::{gate, host_and_path};
@@ -68,19 +67,18 @@ pub struct TurnConditions {
     pub nodes: Vec<NodeName>,
     machines: Machines,
     outline: Outline,
-    context: PlanningContext,
 }
 
 impl TurnConditions {
     pub fn new(model: &Model, components: &Components) -> Self {
-        let (machines, outline) = (Machines::from_model(model), Outline::from_model(model));
+        let machines = Machines::from_model(model);
+        let outline = Outline::new(model, Some(components));
         let nodes = machines
             .order
             .iter()
             .filter(|node| !outline.retired.contains(*node));
         Self {
             nodes: nodes.cloned().collect(),
-            context: PlanningContext::new(model, Some(components)),
             machines,
             outline,
         }
@@ -201,14 +199,10 @@ impl TurnConditions {
             .filter_map(|state| state.current.as_ref())
             .flat_map(|release| release.gates.iter().filter_map(host_and_path))
             .collect();
+        let checks = &self.outline.instances;
         let instance = |site: &String, port: u16| {
-            let request = &self
-                .context
-                .health
-                .get(site)
-                .filter(|it| !it.is_custom)?
-                .request;
-            let address = SocketAddr::new(*self.context.local.get(node)?, port);
+            let request = &checks.health.get(site).filter(|it| !it.is_custom)?.request;
+            let address = SocketAddr::new(*checks.local.get(node)?, port);
             own_gate(
                 &format!("site {site} at {address}"),
                 node,

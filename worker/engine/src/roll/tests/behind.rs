@@ -95,7 +95,7 @@ fn a_node_that_is_offline_blocks_no_turn_of_its_jump_node() {
 #[test]
 fn a_further_jump_node_has_the_same_gate() {
     let snapshot = example::edited("nodes/homelab.yaml", "ssh:", "ssh:\n  jump: [vps1, vps2]");
-    let outline = Outline::from_model(&load(&snapshot).model.unwrap());
+    let outline = Outline::new(&load(&snapshot).model.unwrap(), None);
     let names = ["homelab", "vps1", "vps2"];
     let parts = names.map(|name| release(name, "new", &[], Vec::new(), Vec::new()));
     let states = names.map(|name| (name, state(None)));

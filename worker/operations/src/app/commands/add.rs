@@ -23,7 +23,7 @@ use crate::app::source::stored;
 use crate::checkout::Checkout;
 use crate::setup::change::RepoChange;
 use crate::setup::{placement, source_branch};
-use crate::{BuiltInFiles, backup, remote_worker};
+use crate::{backup, remote_worker};
 
 /// An application that is not committed yet.
 pub(crate) struct Addition<'a> {
@@ -34,10 +34,10 @@ pub(crate) struct Addition<'a> {
     findings: String,
 }
 
-pub fn run(session: &Checkout, files: &BuiltInFiles, options: &AddOptions) -> Result<()> {
+pub fn run(session: &Checkout, options: &AddOptions) -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let hidden = format!("{}/", scratch.path().canonicalize()?.display());
-    let planned = plan(session, files, options.clone(), scratch.path());
+    let planned = plan(session, options.clone(), scratch.path());
     planned
         .and_then(commit)
         .map_err(|error| match format!("{error:#}") {
@@ -49,7 +49,6 @@ pub fn run(session: &Checkout, files: &BuiltInFiles, options: &AddOptions) -> Re
 /// Reads the application, until the owner has answered what its files leave open.
 pub(crate) fn plan<'a>(
     session: &'a Checkout,
-    files: &BuiltInFiles,
     mut options: AddOptions,
     scratch: &Path,
 ) -> Result<Addition<'a>> {
@@ -57,7 +56,11 @@ pub(crate) fn plan<'a>(
     change.text("cluster.yaml")?;
     let model = change.model()?;
     placement::require_node(&model, options.settings.node.as_ref())?;
-    let (path, remote) = given::fetch(&follow::source(&options.source)?, files, scratch)?;
+    let (path, remote) = given::fetch(
+        &follow::source(&options.source)?,
+        session.built_in(),
+        scratch,
+    )?;
     let cluster = ClusterTraits {
         has_tls: model.cluster.acme.is_some(),
         has_private_network: placement::private_network(&change, &model, "postgresql")?.is_some(),
@@ -80,14 +83,13 @@ pub(crate) fn plan<'a>(
         let project = proposal::make(&mut proposal, &mut source, &cluster)?;
         if proposal.missing.is_empty() {
             let imported = import::run(session, &source, &proposal, project)?;
-            return derive_all(files, imported, &source, proposal);
+            return derive_all(imported, &source, proposal);
         }
         missing::resolve(&proposal.missing, session.console(), &mut options)?;
     }
 }
 
 fn derive_all<'a>(
-    files: &BuiltInFiles,
     ImportedStack { mut draft, copy }: ImportedStack<'a>,
     source: &AppSource,
     proposal: AppProposal,
@@ -103,7 +105,7 @@ fn derive_all<'a>(
         new: &proposal.app,
         existing: None,
     };
-    derive::apply(&mut draft, files, &difference)?;
+    derive::apply(&mut draft, &difference)?;
     if proposal.options.stops_workers {
         stop_workers(&mut draft, &proposal.app)?;
     }
@@ -113,7 +115,7 @@ fn derive_all<'a>(
     sharing::note_earlier_data(&mut draft)?;
     draft.notes.extend(copy.notes());
     derive::place(&mut draft, &difference)?;
-    let backups = backup::first::bring(draft.session, files, &mut draft.change)?;
+    let backups = backup::first::bring(draft.session, &mut draft.change)?;
     draft.notes.extend(backups);
     let findings = findings(&draft, &known, source, &proposal)?;
     draft.change.make_secrets(draft.session)?;

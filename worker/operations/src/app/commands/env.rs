@@ -9,7 +9,6 @@ use windlass_report::report::message::{Level, Message, Text};
 
 use super::delivery::{AppEdit, existing};
 use super::former_secrets;
-use crate::BuiltInFiles;
 use crate::app::compose::secrets::shown;
 use crate::app::compose::stack_files::ReleasedStack;
 use crate::app::compose::variables;
@@ -46,9 +45,9 @@ pub fn list(session: &Checkout, name: &str, only: Option<&str>) -> Result<()> {
     Ok(())
 }
 
-pub fn change(edit: &AppEdit<'_>, files: &BuiltInFiles, changes: &VariableChanges) -> Result<()> {
+pub fn change(edit: &AppEdit<'_>, changes: &VariableChanges) -> Result<()> {
     let (mut draft, console) = (edit.draft()?, edit.session.console());
-    let services = plan(&mut draft, files, changes)?;
+    let services = plan(&mut draft, changes)?;
     draft.change.verify(edit.session)?;
     let VariableOptions { plain, secrets } = &changes.set;
     let set = plain
@@ -67,11 +66,7 @@ pub fn change(edit: &AppEdit<'_>, files: &BuiltInFiles, changes: &VariableChange
 }
 
 /// Returns the services that it changes.
-pub(crate) fn plan(
-    draft: &mut StackDraft<'_>,
-    files: &BuiltInFiles,
-    changes: &VariableChanges,
-) -> Result<Vec<String>> {
+pub(crate) fn plan(draft: &mut StackDraft<'_>, changes: &VariableChanges) -> Result<Vec<String>> {
     let model = draft.before.clone();
     let stack = existing(&model, draft.name())?;
     let mut old = AppDescription::empty(&stack.name, &model);
@@ -111,7 +106,7 @@ pub(crate) fn plan(
         new: &new,
         existing: Some(stack),
     };
-    derive::apply(draft, files, &difference)?;
+    derive::apply(draft, &difference)?;
     former_secrets::review(draft, &old, &dotenv, &values)?;
     let after = draft.change.model()?;
     let is_changed = |(name, service): &(&String, &Service)| {

@@ -15,13 +15,13 @@ use crate::app::description::AppDescription;
 use crate::app::options::{AddOptions, AppSettings, DatabaseOption};
 use crate::app::proposal::{self, AppProposal};
 use crate::app::source::given::AppSource;
+use crate::backup;
 use crate::setup::placement;
-use crate::{BuiltInFiles, backup};
 
-pub fn run(edit: &AppEdit<'_>, files: &BuiltInFiles, settings: &AppSettings) -> Result<()> {
+pub fn run(edit: &AppEdit<'_>, settings: &AppSettings) -> Result<()> {
     let draft = edit.draft()?;
     let known = model::load(draft.change.snapshot()).findings;
-    let draft = plan(draft, files, settings, &known)?;
+    let draft = plan(draft, settings, &known)?;
     draft.change.verify(edit.session)?;
     deliver(edit, draft, &known)
 }
@@ -29,7 +29,6 @@ pub fn run(edit: &AppEdit<'_>, files: &BuiltInFiles, settings: &AppSettings) -> 
 /// `known` are the findings before the command.
 pub(crate) fn plan<'a>(
     mut draft: StackDraft<'a>,
-    files: &BuiltInFiles,
     settings: &AppSettings,
     known: &Findings,
 ) -> Result<StackDraft<'a>> {
@@ -62,9 +61,9 @@ pub(crate) fn plan<'a>(
         new: &new,
         existing: Some(stack),
     };
-    derive::apply(&mut draft, files, &difference)?;
+    derive::apply(&mut draft, &difference)?;
     derive::place(&mut draft, &difference)?;
-    let backups = backup::first::bring(draft.session, files, &mut draft.change)?;
+    let backups = backup::first::bring(draft.session, &mut draft.change)?;
     draft.notes.extend(backups);
     draft.change.make_secrets(draft.session)?;
     derive::verify_volumes(&draft, &difference, known)?;

@@ -4,23 +4,18 @@ use anyhow::Result;
 use windlass_report::report::message::Text;
 
 use super::draft::{Difference, StackDraft};
-use crate::BuiltInFiles;
 use crate::app::description::AppDescription;
 use crate::app::names::label;
 use crate::app::options::AppDatabase;
 use crate::setup::{placement, risks, yaml_edit};
 
-pub(super) fn provide(
-    draft: &mut StackDraft<'_>,
-    files: &BuiltInFiles,
-    difference: &Difference<'_>,
-) -> Result<()> {
+pub(super) fn provide(draft: &mut StackDraft<'_>, difference: &Difference<'_>) -> Result<()> {
     if !difference.is_addition() && !difference.adds_database() {
         return Ok(());
     }
     let server = define(draft, difference.new)?;
     let (change, node) = (&mut draft.change, difference.new.node.as_ref());
-    let added = placement::add_components(draft.session, files, change, components(server))?;
+    let added = placement::add_components(draft.session, change, components(server))?;
     draft.notes.extend(added);
     for role in [Some("swarm"), server].into_iter().flatten() {
         let given = placement::give_role(change, &draft.before, role, node)?;

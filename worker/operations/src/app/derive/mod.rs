@@ -18,7 +18,6 @@ mod volumes;
 
 use anyhow::Result;
 
-use crate::BuiltInFiles;
 use crate::app::compose::{commands, document};
 pub(super) use draft::{Difference, StackDraft};
 pub(super) use placement::place;
@@ -26,11 +25,7 @@ pub(super) use site::leads_to;
 pub(super) use volumes::verify as verify_volumes;
 
 /// Leaves the result in the draft's change. New data still needs `place`.
-pub(super) fn apply(
-    draft: &mut StackDraft<'_>,
-    files: &BuiltInFiles,
-    difference: &Difference<'_>,
-) -> Result<()> {
+pub(super) fn apply(draft: &mut StackDraft<'_>, difference: &Difference<'_>) -> Result<()> {
     let before = difference
         .existing
         .map(|_| document::data(&draft.compose.tree));
@@ -39,7 +34,7 @@ pub(super) fn apply(
     // The job copies the application's service, so it follows what changes that.
     migration::derive(draft, difference)?;
     servers::add_database(draft, difference)?;
-    database::provide(draft, files, difference)?;
+    database::provide(draft, difference)?;
     servers::add_redis(draft, difference)?;
     match &difference.old.site.file {
         Some(file) => address::derive(draft, difference, file)?,

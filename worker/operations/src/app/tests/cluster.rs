@@ -20,7 +20,6 @@ use crate::app::compose::secrets::sole_secret;
 use crate::app::derive::StackDraft;
 use crate::app::{AddOptions, AppEdit, AppSettings, SourceOptions};
 use crate::checkout::Checkout;
-use crate::checkout_files::FILES;
 use crate::setup::change::RepoChange;
 use crate::setup::{git, yaml_edit};
 use crate::test_checkout;
@@ -132,7 +131,7 @@ impl Cluster {
             ..AddOptions::default()
         };
         let scratch = tempfile::tempdir()?;
-        let mut addition = add::plan(&self.session, &FILES, options, scratch.path())?;
+        let mut addition = add::plan(&self.session, options, scratch.path())?;
         addition.draft.warnings.extend(addition.proposal.warnings);
         finish(addition.draft)
     }
@@ -140,12 +139,12 @@ impl Cluster {
     pub(super) fn set(&self, settings: &AppSettings) -> Result<Outcome> {
         let draft = self.edit().draft()?;
         let known = model::load(draft.change.snapshot()).findings;
-        finish(set::plan(draft, &FILES, settings, &known)?)
+        finish(set::plan(draft, settings, &known)?)
     }
 
     pub(super) fn env(&self, changes: &VariableChanges) -> Result<Outcome> {
         let mut draft = self.edit().draft()?;
-        env::plan(&mut draft, &FILES, changes)?;
+        env::plan(&mut draft, changes)?;
         finish(draft)
     }
 

@@ -9,7 +9,8 @@ use windlass_model::codes::plan::{
 
 use super::*;
 use crate::preview::{
-    comment_merged, is_preview_comment, notice, noticed, post_merge, status_after, status_merged,
+    comment_merged, is_preview_comment, noticed, result_comment, result_notice, result_status,
+    status_merged,
 };
 
 const ROLL: &str = "5b0e0ab5-7e3c-4f4e-9a3f-4a3f0f3b7c11";
@@ -164,12 +165,12 @@ fn each_outcome_after_the_merge() {
     let reviewed = new_site();
     for (name, outcome, is_noticed) in outcomes().into_iter().chain(standstills()) {
         let after = merged(&reviewed, &outcome);
-        let text = post_merge(after, &limits());
+        let text = result_comment(&after, &limits());
         let roll = ROLL;
-        let notice = notice(&PostMerge { roll, ..after }, &limits());
+        let notice = result_notice(&PostMerge { roll, ..after }, &limits());
         assert_eq!(notice.is_some(), is_noticed, "{name}");
         let notice = notice.unwrap_or_else(|| "none\n".to_owned());
-        let told = told(&status_after(&after), &text);
+        let told = told(&result_status(&after), &text);
         insta::assert_snapshot!(name, format!("{told}\nNotice: {notice}"));
     }
 }
@@ -185,10 +186,10 @@ fn a_file_is_rolled_out_to_its_nodes() {
     };
     let after = merged(&reviewed, &outcome);
     assert_eq!(
-        status_after(&after).description,
+        result_status(&after).description,
         "rolled out to vps1 and vps2"
     );
-    let text = post_merge(after, &limits());
+    let text = result_comment(&after, &limits());
     assert!(
         text.starts_with("**Rolled out to vps1 and vps2.**\n"),
         "{text}"
@@ -236,8 +237,8 @@ fn what_is_not_as_reviewed_is_told_with_what_differs() {
             planned: Some(planned),
             ..merged(reviewed, outcome)
         };
-        let text = post_merge(after, &limits());
-        insta::assert_snapshot!(name, told(&status_after(&after), &text));
+        let text = result_comment(&after, &limits());
+        insta::assert_snapshot!(name, told(&result_status(&after), &text));
     }
 }
 
@@ -259,7 +260,7 @@ fn only_where_the_new_site_fails_its_application_is_to_be_started() {
         ("bind: example.org on vps2", false),
     ] {
         let outcome = back(failure("gates", what, "refused"));
-        let text = post_merge(merged(&reviewed, &outcome), &limits());
+        let text = result_comment(&merged(&reviewed, &outcome), &limits());
         assert_eq!(text.contains("Start the application:"), is_told, "{text}");
         assert_eq!(text.contains("Look here first"), !is_told, "{text}");
     }
@@ -272,13 +273,16 @@ fn a_notice_is_found_by_its_roll_and_is_not_the_preview() {
         roll,
         ..merged(&reviewed, &outcome)
     };
-    let text = notice(&of(ROLL), &limits()).unwrap();
+    let text = result_notice(&of(ROLL), &limits()).unwrap();
     assert_eq!(noticed(&text.replace('\n', "\r\n"), &cluster()), Some(ROLL));
     assert_eq!(noticed(&text, &"other".parse().unwrap()), None);
     assert!(!is_preview_comment(&text, &cluster()));
-    assert_eq!(noticed(&post_merge(of(ROLL), &limits()), &cluster()), None);
+    assert_eq!(
+        noticed(&result_comment(&of(ROLL), &limits()), &cluster()),
+        None
+    );
     for roll in ["", "a b", "--> x", "a\nb"] {
-        assert_eq!(notice(&of(roll), &limits()), None, "{roll}");
+        assert_eq!(result_notice(&of(roll), &limits()), None, "{roll}");
     }
 }
 
@@ -301,7 +305,7 @@ fn who_holds_a_merge_is_read_from_what_the_review_says() {
         findings: state.findings(&now, windlass_model::model::OnDivergence::Roll),
     };
     let reviewed = new_site();
-    let status = status_after(&merged(&reviewed, &outcome));
+    let status = result_status(&merged(&reviewed, &outcome));
     assert!(
         status.description.starts_with("merged, on hold by alice "),
         "{status:?}"
@@ -318,7 +322,7 @@ fn nobody_is_noticed_of_what_ends_by_itself() {
             roll,
             ..merged(&reviewed, &outcome)
         };
-        assert_eq!(notice(&after, &limits()), None);
+        assert_eq!(result_notice(&after, &limits()), None);
     }
 }
 
@@ -344,8 +348,11 @@ fn a_forge_gets_no_log_line_and_no_path_of_a_route() {
             roll: ROLL,
             ..merged(&reviewed, &outcome)
         };
-        let (status, notice) = (status_after(&after), notice(&after, &limits()).unwrap());
-        let sent = status.description + &notice + &post_merge(after, &limits());
+        let (status, notice) = (
+            result_status(&after),
+            result_notice(&after, &limits()).unwrap(),
+        );
+        let sent = status.description + &notice + &result_comment(&after, &limits());
         assert!(sent.contains(words) && !sent.contains("jane"), "{sent}");
     }
 }

@@ -8,7 +8,7 @@ use windlass_model::codes::{self, plan::HELD};
 
 use super::*;
 use crate::preview::limits::units;
-use crate::preview::{Blocked, answered_comment, comment, notice, post_merge, reply};
+use crate::preview::{Blocked, answered_comment, comment, reply, result_comment, result_notice};
 use crate::report::diff::{FileDiff, SharedDiff};
 
 /// What is HTML, link or text outside of code, in the order of the document.
@@ -257,9 +257,9 @@ fn every_comment(text: &str, limits: &CommentLimits) -> Vec<String> {
     }));
     for outcome in &outcomes_of(text, &preview) {
         let after = merged(&preview, outcome);
-        comments.push(post_merge(after, limits));
+        comments.push(result_comment(&after, limits));
         let roll = "roll";
-        comments.extend(notice(&PostMerge { roll, ..after }, limits));
+        comments.extend(result_notice(&PostMerge { roll, ..after }, limits));
     }
     comments
 }

@@ -4,7 +4,7 @@ use windlass_model::codes::plan::DIVERGED;
 use windlass_model::ids::Digest;
 
 use super::*;
-use crate::preview::{CommentMetadata, comment, is_preview_comment, post_merge};
+use crate::preview::{CommentMetadata, comment, is_preview_comment, result_comment};
 
 #[test]
 fn the_comment_says_for_other_workers_what_was_reviewed_and_what_may_be_released() {
@@ -44,12 +44,12 @@ fn the_comment_says_for_other_workers_what_was_reviewed_and_what_may_be_released
     };
     assert_eq!(waits.waiting(), planned.whole);
     assert_eq!(
-        CommentMetadata::read(&post_merge(after, &limits()), &cluster()),
+        CommentMetadata::read(&result_comment(&after, &limits()), &cluster()),
         Some(waits)
     );
 
     let roll = "5b0e0ab5";
-    let told = post_merge(PostMerge { roll, ..after }, &limits());
+    let told = result_comment(&PostMerge { roll, ..after }, &limits());
     let mark = CommentMetadata::read(&told, &cluster()).unwrap();
     assert_eq!(mark.told.as_deref(), Some(roll));
 

@@ -123,6 +123,7 @@ fn merged<'a>(reviewed: &'a Preview, outcome: &'a Outcome) -> PostMerge<'a> {
         planned: None,
         released: false,
         outcome,
+        sequel: None,
         roll: "",
     }
 }

@@ -18,12 +18,9 @@ const TWO_COMMITS: &str =
 
 /// What to do first, then what to know: "Keep mail.example.net running for another hour: senders
 /// remember the old record that long."
-pub fn advice(changes: &[PublicChange]) -> Vec<Step> {
-    advice_for(changes, true)
-}
-
+///
 /// Without `keeps_serving`, the commit itself stops an old address, so nobody can keep it running.
-pub(crate) fn advice_for(changes: &[PublicChange], keeps_serving: bool) -> Vec<Step> {
+pub(crate) fn advice(changes: &[PublicChange], keeps_serving: bool) -> Vec<Step> {
     let sets = changed_sets(changes);
     let sites = SiteChanges::new(changes);
     let mail = sets

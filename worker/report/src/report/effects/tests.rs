@@ -58,7 +58,7 @@ fn told(title: &str, changes: &[PublicChange]) -> String {
     for line in lines(changes, 12) {
         _ = writeln!(text, "    {line}");
     }
-    for Step { text: advice, .. } in advice(changes) {
+    for Step { text: advice, .. } in advice(changes, true) {
         _ = writeln!(text, "* {}", marked(&advice));
     }
     text

@@ -2,20 +2,22 @@
 //! visitor's name or token, even the first, and even if many visitors request it.
 
 use windlass_engine::traffic::{RequestRoute, RouteScope};
+use windlass_model::reason::UnnamedRoute;
 
 use crate::report::message::Text;
-use crate::report::public::{REQUESTS_FOR, unnamed_route};
 
 /// "requests for POST /orders/* of shop". `worst` stands for a scope that is the whole site.
 pub(super) fn requests_for(scope: &RouteScope, worst: &RequestRoute, site: &str) -> Text {
+    let introduction = UnnamedRoute::INTRODUCTION;
     let (route, others) = match scope.route() {
         Some(route) => (route, ""),
-        None if worst.is_other() => return format!("{REQUESTS_FOR}{site}").into(),
+        None if worst.is_other() => return format!("{introduction}{site}").into(),
         None => (worst, " and other routes"),
     };
     let method = route.as_str().split(' ').next().unwrap_or_default();
-    let route = Text::private(Text::default().name(route.as_str()), unnamed_route(method));
-    let text = Text::from(REQUESTS_FOR).join(route);
+    let unnamed = UnnamedRoute { method }.to_string();
+    let route = Text::private(Text::default().name(route.as_str()), unnamed);
+    let text = Text::from(introduction).join(route);
     text.words(format!("{others} of {site}"))
 }
 

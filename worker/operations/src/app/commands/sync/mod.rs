@@ -25,20 +25,14 @@ use crate::app::compose::{commands, document};
 use crate::app::derive::queues;
 use crate::app::source::without_compose::FOLDER_KEY;
 use crate::app::source::{provenance, stored};
+use crate::backup;
 use crate::setup::change::RepoChange;
 use crate::setup::placement;
-use crate::{BuiltInFiles, backup};
 use intake::FileIntake;
 use takeover::Takeover;
 use upstream::UpstreamFile;
 
-pub fn run(
-    edit: &AppEdit<'_>,
-    files: &BuiltInFiles,
-    source: Option<&str>,
-    base: Option<&str>,
-    yes: bool,
-) -> Result<()> {
+pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bool) -> Result<()> {
     let session = edit.session;
     let (mut change, mut stack) = edit.open()?;
     let (model, ours) = (change.model()?, document::data(&stack.compose.tree));
@@ -73,7 +67,7 @@ pub fn run(
             node.as_ref(),
         )?);
     }
-    notes.extend(backup::first::bring(session, files, &mut change)?);
+    notes.extend(backup::first::bring(session, &mut change)?);
     change.make_secrets(session)?;
     change.verify(session)?;
     let warnings = [warnings(&taken.conflicts, &taken.published), taken.warnings].concat();

@@ -1,4 +1,4 @@
-//! What a plan is made from besides `Input`.
+//! How the edges and the nodes themselves probe each instance of a site.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,33 +7,21 @@ use serde_json::Value;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::gate::HealthRequest;
 use windlass_model::ids::{ComponentName, NodeName};
-use windlass_model::model::names::Label;
-use windlass_model::model::traffic::TrafficPolicy;
 use windlass_model::model::{Model, Node, Site, held_address, peer_address};
 use windlass_render::component::Components;
 
 /// The variable in which an edge's component says where its node's own instances listen.
 const LOCAL_ADDRESS: &str = "local_address";
 
-/// With the default, a plan probes no single instances and does not know which node is behind.
+/// With the default, a plan probes no single instances.
 #[derive(Debug, Clone, Default)]
-pub struct PlanningContext {
+pub struct InstanceChecks {
     /// By the name of the site.
     pub(super) health: BTreeMap<String, SiteCheck>,
     /// (edge node, serving node) → where the first reaches the second.
     pub(super) routes: BTreeMap<(NodeName, NodeName), IpAddr>,
     /// Where each node reaches its own instances.
     pub(super) local: BTreeMap<NodeName, IpAddr>,
-    /// The fence of the roll that brought each node its release.
-    pub(super) release_fences: BTreeMap<NodeName, u64>,
-    /// Of the sites that differ from the default.
-    pub(super) traffic: BTreeMap<Label, TrafficPolicy>,
-    /// Each component's `after`.
-    pub(super) comes_after: BTreeMap<ComponentName, Vec<ComponentName>>,
-    /// The components that offer a mesh or a tunnel.
-    pub(super) tunnels: Vec<ComponentName>,
-    /// That of the commit which the nodes hold.
-    base: Option<Box<Self>>,
 }
 
 #[derive(Debug, Clone)]
@@ -44,29 +32,14 @@ pub(super) struct SiteCheck {
     pub(super) is_custom: bool,
 }
 
-impl PlanningContext {
+impl InstanceChecks {
     /// Without `components`, their variables' defaults are not known, and neither are shims.
     pub fn new(model: &Model, components: Option<&Components>) -> Self {
         let edges = components.map_or_else(
             || Components::default().proxies(model),
             |components| components.proxies(model),
         );
-        let mut context = Self {
-            traffic: (model.sites.iter())
-                .map(|(name, site)| (name.clone(), site.traffic.clone()))
-                .filter(|(_, policy)| *policy != TrafficPolicy::default())
-                .collect_map(),
-            ..Self::default()
-        };
-        for folder in components.into_iter().flat_map(Components::iter) {
-            let earlier = folder.definition.after.iter();
-            let earlier = earlier.map(|name| name.value.clone()).collect();
-            context.comes_after.insert(folder.name().clone(), earlier);
-            let mut lists = folder.definition.offers.lists.keys();
-            if lists.any(|list| matches!(list.as_str(), "meshes" | "tunnels")) {
-                context.tunnels.push(folder.name().clone());
-            }
-        }
+        let mut checks = Self::default();
         for (name, node) in &model.nodes {
             let routes: Vec<(&NodeName, IpAddr)> = edges
                 .iter()
@@ -77,46 +50,38 @@ impl PlanningContext {
             } else {
                 routes.first().map(|(_, dialled)| held(node, *dialled))
             };
-            context.local.extend(local.map(|ip| (name.clone(), ip)));
+            checks.local.extend(local.map(|ip| (name.clone(), ip)));
             let pair = |(edge, ip): (&NodeName, IpAddr)| ((edge.clone(), name.clone()), ip);
-            context.routes.extend(routes.into_iter().map(pair));
+            checks.routes.extend(routes.into_iter().map(pair));
         }
-        context.health = model
+        checks.health = model
             .sites
             .iter()
             .filter(|(_, site)| !site.is_closed())
             .filter_map(|(name, site)| Some((name.to_string(), site_check(model, site)?)))
             .collect_map();
-        context
-    }
-
-    #[must_use]
-    pub fn with_release_fences(mut self, fences: BTreeMap<NodeName, u64>) -> Self {
-        self.release_fences = fences;
-        self
-    }
-
-    /// `base`: the commit that the nodes hold, if it can be read.
-    #[must_use]
-    pub fn with_base(mut self, base: Option<&Model>, components: Option<&Components>) -> Self {
-        self.base = base.map(|model| Box::new(Self::new(model, components)));
-        self
+        checks
     }
 
     /// Whether `from` asks the instance on `node` at another address or for another answer than
-    /// before. If that fails before the roll, it does not show that the instance was down.
-    pub(super) fn changes_probe(&self, site: &str, from: &NodeName, node: &NodeName) -> bool {
-        let probe = |context: &Self| {
-            let request = &context.health.get(site)?.request;
+    /// in `base`. If that fails before the roll, it does not show that the instance was down.
+    pub(super) fn changes_probe(
+        &self,
+        base: &Self,
+        site: &str,
+        from: &NodeName,
+        node: &NodeName,
+    ) -> bool {
+        let probe = |checks: &Self| {
+            let request = &checks.health.get(site)?.request;
             let address = if from == node {
-                context.local.get(node)
+                checks.local.get(node)
             } else {
-                context.routes.get(&(from.clone(), node.clone()))
+                checks.routes.get(&(from.clone(), node.clone()))
             };
             Some((*address?, request.scheme, request.statuses.clone()))
         };
-        let before = self.base.as_deref().and_then(probe);
-        before.is_some_and(|before| Some(before) != probe(self))
+        probe(base).is_some_and(|before| Some(before) != probe(self))
     }
 }
 
@@ -186,13 +151,9 @@ mod tests {
         let model = windlass_model::model::load(&snapshot).model.unwrap();
         let components = windlass_render::component::load(&snapshot).0;
         let pair: (NodeName, NodeName) = ("homelab".parse().unwrap(), "vps1".parse().unwrap());
-        let context = PlanningContext::new(&model, Some(&components));
-        assert!(context.routes.contains_key(&pair));
-        assert!(context.local[&pair.0].is_loopback());
-        assert!(
-            !PlanningContext::new(&model, None)
-                .routes
-                .contains_key(&pair)
-        );
+        let checks = InstanceChecks::new(&model, Some(&components));
+        assert!(checks.routes.contains_key(&pair));
+        assert!(checks.local[&pair.0].is_loopback());
+        assert!(!InstanceChecks::new(&model, None).routes.contains_key(&pair));
     }
 }
