@@ -60,6 +60,10 @@ class DataSets(unittest.TestCase):
             with self.subTest(mounts):
                 self.assertEqual(self.derive(mounts), expected)
 
+    def test_a_volume_and_a_folder_of_one_name_are_both_copied(self) -> None:
+        mounts = service("s_data:/a", f"{datasets.STACK_DATA}/s/data:/b")
+        self.assertEqual(self.derive(mounts), "volume/s_data@a.volume, volume/s_data@a.folder")
+
     def test_exclusions_keep_their_meaning(self) -> None:
         self.assertEqual(self.derive(service("v:/var/lib/mysql", **MARIADB), "mariadb/*"), "volume/v!")
         self.assertEqual(self.derive(service("v:/var/lib/mysql", **MARIADB), "volume/v"), "")

@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import cache
@@ -128,6 +128,11 @@ def _dumps(servers: list[Server], volumes: list[Dataset]) -> Iterator[Dataset]:
         yield Dataset(name, mount["nodes"], server.data, volume.is_shared, [user], volume)
 
 
+def _named_alike(volumes: Collection[Dataset]) -> list[Dataset]:
+    names = Counter(volume.name for volume in volumes)
+    return [volume for volume in volumes if names[volume.name] > 1]
+
+
 def _of_stacks() -> list[Dataset]:
     volumes: dict[tuple[str, str], Dataset] = {}
     services = defaultdict(list)
@@ -137,10 +142,11 @@ def _of_stacks() -> list[Dataset]:
             volume.users.append(user)
             if mount.get("kind") not in ("job", "scheduled"):
                 services[user].append(mount | {"volume": volume})
-    names = Counter(volume.name for volume in volumes.values())
-    for volume in volumes.values():
-        if names[volume.name] > 1:
-            volume.name += f"@{volume.place[1] or 'shared'}"
+    for volume in _named_alike(volumes.values()):
+        volume.name += f"@{volume.place[1] or 'shared'}"
+    # The volume `data` and the folder `./data` of one stack.
+    for volume in _named_alike(volumes.values()):
+        volume.name += ".folder" if volume.source.startswith("/") else ".volume"
     servers = [server for mounts in services.values() if (server := _server(mounts))]
     return [*_dumps(servers, [*volumes.values()]), *volumes.values()]
 

@@ -62,6 +62,8 @@ for verb in exec run; do
     is 7 eval "windlass app $verb shop plain -- sh -c 'exit 7' </dev/null; echo \$?"
     is y eval "windlass app $verb shop plain -- busybox yes </dev/null 2>/dev/null | head -n 1"
 done
+is 1 eval "windlass app exec shop plain -- sh -c 'echo ran; exit 75' </dev/null 2>../errors | grep -c ran"
+grep -q 'the command ended with status 75' ../errors || fail "$(cat ../errors)"
 is 0 lost 'windlass-stacks exec shop plain'
 is 0 lost 'windlass-stacks run shop plain false'
 shows script -qec "$PROGRAM app exec shop plain -- sh -c 'test -t 1 && echo \$KEY'" /dev/null </dev/null

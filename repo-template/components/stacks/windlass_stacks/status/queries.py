@@ -1,6 +1,6 @@
 """What people ask of a running stack."""
 
-import os
+import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
@@ -77,9 +77,13 @@ def execute(stack: Stack, name: str, words: list[str]) -> NoReturn:
             if any(services.running(existing) for _, existing in _sources(stack, name)):
                 sys.exit(NOT_HERE)
         raise RetryLater(f"no container of {name or stack.name} runs on {node().name}")
-    if sys.stdin.isatty():
-        os.execvp("docker", ["docker", "exec", "-it", found[0]["Id"], *(words or ["sh"])])
-    sys.exit(relay.execute(found[0]["Id"], words or ["sh"]))
+    container, words = found[0]["Id"], words or ["sh"]
+    is_typed = sys.stdin.isatty()
+    status = subprocess.call(["docker", "exec", "-it", container, *words]) if is_typed else relay.execute(container, words)
+    if status == NOT_HERE:
+        # Passing this status on would run the command again on the next node.
+        raise StepError(f"the command ended with status {status}")
+    sys.exit(status)
 
 
 def digests(stack: Stack) -> None:
