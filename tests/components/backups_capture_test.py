@@ -12,8 +12,11 @@ from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
 import import_paths  # noqa: F401
+from windlass_backups import cli
 from windlass_backups.datasets import Dataset
+from windlass_backups.errors import ProcessFailure
 from windlass_backups.files import capture, live_files, stream
+from windlass_backups.store import pull
 from windlass_lib.errors import Failure
 
 # It writes each number to its log first, so no crash leaves the table ahead, or more than one behind.
@@ -125,6 +128,25 @@ class Capture(unittest.TestCase):
         next(items)
         os.utime(self.root / "db/index/part", (1, 1))
         self.assertRaisesRegex(Failure, "part changed while", stream.send, io.BytesIO(), {}, items)
+
+    @patch.object(capture, "IDLE_SECONDS", -1)
+    def test_the_store_pulls_again_only_after_an_idle_file_has_changed(self) -> None:
+        def serve() -> None:
+            items = self.items()
+            next(items)
+            os.utime(self.root / "db/index/part", (1, 1))
+            stream.send(io.BytesIO(), {}, items)
+
+        self.put("db/MANIFEST-000004")
+        with patch.dict(cli.COMMANDS, serve=serve), patch("signal.signal"), patch("os.umask"), patch("sys.stderr"):
+            changed = ProcessFailure("changed", cli.main(["serve"]))
+        dataset = Dataset("volume/v", [])
+        with patch.object(pull, "_fetch", side_effect=[changed, changed, "1 file"]):
+            self.assertEqual(pull._fetch_settled(dataset, "a"), "1 file")
+        for error, attempts in ((changed, pull.ATTEMPTS), (ProcessFailure("other", 1), 1)):
+            with patch.object(pull, "_fetch", side_effect=error) as fetch:
+                self.assertRaises(ProcessFailure, pull._fetch_settled, dataset, "a")
+                self.assertEqual(fetch.call_count, attempts)
 
     @patch.multiple(capture, PATIENCE=0, MOST_PAUSES=1)
     def test_what_cannot_be_captured_is_sent_and_fails(self) -> None:

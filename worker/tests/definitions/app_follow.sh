@@ -55,6 +55,18 @@ follow_a_branch_with_two_workers() {
     releases 1
 }
 
+follow_no_version_in_debug_mode() {
+    django 'DEBUG = False'
+    add "file://$PWD/shop" --follow
+    publish_cluster
+    start_worker one
+    django 'DEBUG = True'
+    eventually alerts 'shop/settings.py:3: with DEBUG on'
+    releases 0
+    django 'DEBUG = False  # again'
+    eventually releases 1
+}
+
 follow_only_the_image() {
     git config --global protocol.file.allow always
     for name in shop theme private; do dockerfile $name && commit $name; done

@@ -80,6 +80,16 @@ withheld_from_a_folder_outside_of_git() {
     files compose.yaml app/{Dockerfile,schema.sql,cities.db}
 }
 
+withheld_virtualenv_without_a_process_for_each_file() {
+    dockerfile shop
+    mkdir -p shop/.env/lib
+    touch shop/.env/lib/module{1..300}.py
+    echo '/.env/lib/module7.py windlass-public' >shop/.gitattributes
+    GIT_TRACE=$PWD/trace add shop
+    files compose.yaml app/{Dockerfile,.env/lib/module7.py}
+    [ "$(grep -c 'built-in: git' trace)" -lt 300 ]
+}
+
 withheld_mounted_files() {
     echo 'services: { web: { image: "a:1", build: ., ports: ["80:80"], volumes: ["./conf:/conf:ro", "./seed.sql:/seed.sql"] } }' | put shop/compose.yaml
     dockerfile shop
@@ -125,6 +135,34 @@ withheld_committed_credentials() {
     commit shop
     release main --push
     stored Dockerfile .env.production .gitattributes sample.key
+}
+
+withheld_all_but_the_file_that_a_correction_names() {
+    dockerfile shop
+    printf '* text=auto' >shop/.gitattributes
+    printf -- '-----BEGIN %s KEY-----\n%s\n' PRIVATE hunter >shop/live.key
+    commit shop
+    add shop
+    echo 'COPY .env /' >>shop/Dockerfile
+    commit shop
+    echo API_TOKEN=sample >shop/.env
+    refused 'the Dockerfile copies .env, which may hold credentials' release ./shop
+    obey 'may have it unencrypted'
+    release ./shop
+    stored Dockerfile .env .gitattributes
+}
+
+withheld_until_a_correction_in_the_owners_checkout() {
+    dockerfile shop
+    printf -- '-----BEGIN %s KEY-----\n%s\n' PRIVATE sample >shop/sample.key
+    echo 'COPY sample.key /' >>shop/Dockerfile
+    commit shop
+    refused 'at the top of your checkout of the application' add "file://$PWD/shop"
+    said '>>.gitattributes'
+    (cd shop && cp ../last . && obey 'may have it unencrypted' && rm last)
+    commit shop
+    add "file://$PWD/shop"
+    stored Dockerfile .gitattributes sample.key
 }
 
 withheld_values_of_the_env_file_that_symfony_needs() {
@@ -241,6 +279,22 @@ unsafe_only_settings_that_are_in_force() {
     unsaid 'the key'
 }
 
+unsafe_debug_that_any_text_switches_on() {
+    django 'import os' 'DEBUG = os.environ.get("DEBUG", True)'
+    refused 'shop/settings.py:4: any text switches DEBUG on' add shop
+    correct
+    [ "$(setting DEBUG DEBUG=False)" = False ]
+    django 'import os' 'DEBUG = bool(os.getenv("DEBUG", default=0))'
+    refused 'any text switches DEBUG on' add shop -e DEBUG=0
+    add shop
+}
+
+unsafe_settings_before_a_quoted_alternative() {
+    django 'DEBUG = True' "$new_database" "'''" 'DEBUG = False' "DATABASES = {'default': {'ENGINE': 'django.db.backends.postgresql'}}" "'''"
+    refused 'shop/settings.py:3: with DEBUG on' add shop
+    said 'shop/settings.py:6: the SQLite database'
+}
+
 unsafe_debug_variables() {
     image 'COPY . .' 'ENV APP_DEBUG=true'
     echo DEBUG=True >shop/.env
@@ -301,6 +355,74 @@ package.json|db.js|const db = new Database('./shop.db')
 package.json|prisma/schema.prisma|datasource db { provider = "sqlite" url = "file:./dev.db" }
 Gemfile|app.rb|DB = SQLite3::Database.new("shop.db")
 END
+}
+
+unsafe_variable_that_is_joined_to_its_option() {
+    image 'COPY . .'
+    for option in --env= -e; do
+        refused 'unless STORE names a file in a volume' add shop "${option}STORE=sqlite:///shop.db"
+        correct
+        compose data:/data sqlite:////data/shop.db
+        again
+    done
+}
+
+unsafe_sqlite_file_that_several_lines_open() {
+    image 'COPY . .'
+    echo flask >shop/requirements.txt
+    printf '%s\n' "a = sqlite3.connect('shop.db')" 'b = sqlite3.connect("shop.db")' "other = 'old.db'" >shop/app.py
+    echo "c = sqlite3.connect('shop.db')" >shop/orders.py
+    refused 'app.py:2: the SQLite database' add shop
+    correct
+    [ "$(cat shop/*.py | grep -c SQLITE_PATH)" = 3 ]
+    grep -qx "other = 'old.db'" shop/app.py
+    add shop
+    compose 'SQLITE_PATH: /data/shop.db' data:/data
+}
+
+unsafe_sqlite_files_beside_another_path() {
+    image 'COPY . .'
+    echo flask >shop/requirements.txt
+    printf '%s\n' 'import sqlite3' "copy = 'backups/shop.db'" "a = sqlite3.connect('shop.db')" \
+        "USERS = 'users.db'" 'b = sqlite3.connect(USERS)' "c = sqlite3.connect('stats/visits.db')" >shop/app.py
+    refused 'app.py:3: the SQLite database' add shop
+    said 'app.py:4: the SQLite database'
+    correct
+    add shop
+    compose 'SQLITE_PATH_SHOP_DB: /data/shop.db' 'SQLITE_PATH_USERS_DB: /data/users.db' data:/data :/app/stats
+}
+
+unsafe_django_project_in_any_folder() {
+    for folder in my-shop services/web.v2; do
+        rm -rf shop
+        django 'DEBUG = True' "$new_database"
+        mkdir -p "shop/$folder"
+        mv shop/{manage.py,shop} "shop/$folder"
+        echo gunicorn >shop/requirements.txt
+        commit shop
+        refused "$folder/shop/settings.py:3: with DEBUG on" add shop
+        said "$folder/shop/settings.py:6: the SQLite database"
+        correct
+        commit shop
+        add shop
+        compose data:/data "$folder/manage.py migrate" FORWARDED_ALLOW_IPS
+        again
+    done
+}
+
+unsafe_flask_with_its_debugger() {
+    image 'COPY . .'
+    sed -i 's/"serve"/"flask","run","--debug"/' shop/Dockerfile
+    refused 'Dockerfile:5: with --debug' add shop
+    correct
+    add shop
+    sed -i 's/--no-debug/--debugger/' shop/Dockerfile
+    refused 'Dockerfile:5: with --debug' release ./shop
+    again
+    echo 'web: flask --debug run' >shop/Procfile
+    refused 'Procfile:1: with --debug' add shop
+    correct
+    add shop
 }
 
 unsafe_queue_without_a_volume() {

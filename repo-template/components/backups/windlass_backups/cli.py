@@ -9,7 +9,7 @@ from windlass_lib.errors import Failure, NotHere, printable
 
 from . import datasets, offsite, offsite_keys, serve
 from .copies import commands as copy_commands, planner as copy_planner
-from .errors import EXPECTED, Unreplayable
+from .errors import EXPECTED, ChangedMeanwhile, Unreplayable
 from .galera import backup as galera_backup, divergence, scratch
 from .restore import planner, rebuild, recovery, restore, steps
 from .retry import despite_upgrades
@@ -105,4 +105,4 @@ def main(words: list[str]) -> int:
         return 75
     except EXPECTED as error:
         print(f"error: {printable(error)}", file=sys.stderr)
-        return error.STATUS if isinstance(error, Unreplayable) else 1
+        return error.STATUS if isinstance(error, ChangedMeanwhile | Unreplayable) else 1

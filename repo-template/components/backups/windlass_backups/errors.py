@@ -29,6 +29,12 @@ class Unreplayable(Failure):
     STATUS = 65
 
 
+class ChangedMeanwhile(Failure):
+    """A database's file was sent without a copy, and changed. The node reports it through this exit status."""
+
+    STATUS = 76
+
+
 class ProcessFailure(Failure):
     def __init__(self, message: str, status: int) -> None:
         super().__init__(message)

@@ -55,7 +55,6 @@ impl PeriodicTask for SilenceTask {
     async fn run_once(&mut self, now: Timestamp) -> anyhow::Result<Duration> {
         let wanted = self.wanted();
         for (id, (topic, audience)) in &wanted {
-            self.topics.insert(id.clone(), topic.clone());
             let alarm = self.alarms.entry(id.clone());
             let alarm = alarm.or_insert_with(|| SilenceAlarm::new(topic.host()));
             alarm.note_delivery(now);
@@ -123,8 +122,9 @@ impl SilenceTask {
         }
     }
 
-    /// The topics that need an alarm, by their ids.
-    fn wanted(&self) -> BTreeMap<String, (NtfyTopic, Arc<NotifyAudience>)> {
+    /// The topics that need an alarm, by their ids. Notes the others too, because an earlier run may
+    /// have left an alarm there.
+    fn wanted(&mut self) -> BTreeMap<String, (NtfyTopic, Arc<NotifyAudience>)> {
         let mut wanted = BTreeMap::new();
         for slot in &self.slots {
             let AudienceSlot::Present(audience) = slot.borrow().clone() else {
@@ -134,9 +134,12 @@ impl SilenceTask {
                 Some(cluster) => self.is_only_worker(cluster),
                 None => self.api.clusters.iter().any(|it| self.is_only_worker(it)),
             };
-            let targets = audience.config.targets.iter().filter(|_| is_alone);
+            let targets = audience.config.targets.iter();
             for topic in targets.filter_map(|it| it.value.ntfy_topic(&audience.options)) {
-                wanted.insert(topic.id(), (topic, Arc::clone(&audience)));
+                self.topics.insert(topic.id(), topic.clone());
+                if is_alone {
+                    wanted.insert(topic.id(), (topic, Arc::clone(&audience)));
+                }
             }
         }
         wanted

@@ -236,6 +236,25 @@ fn the_alarm_of_a_removed_target_is_cancelled() {
 }
 
 #[test]
+fn several_workers_have_no_alarm_and_cancel_that_of_an_earlier_run() {
+    let (server, worker) = NtfyServer::with_committed_target(NEWER_NTFY);
+    let world = &server.world;
+    server.replacement_of(&Value::Null);
+    drop(worker);
+
+    let read = |name: &str| fs::read_to_string(world.path(name)).unwrap();
+    let node = read("work/nodes/vps1.yaml").replace("[edge]", "[edge, windlass-worker]");
+    let second = node.replace("127.0.0.1", "127.0.0.2");
+    world.write("work/nodes/vps1.yaml", &node);
+    world.write("work/nodes/vps2.yaml", &second);
+    world.in_work("checkout HEAD~ -- cluster.yaml");
+    world.push(&read("work/cluster.yaml").replace("[vps1]", "[vps1, vps2]"));
+    let _worker = world.start();
+    wait("the cancellation", || read(ALARMS) == "{}");
+    assert_eq!(server.scheduled().len() + server.delivered().len(), 0);
+}
+
+#[test]
 fn an_older_server_gets_no_alarm_and_status_reports_that() {
     let (server, _worker) = NtfyServer::with_committed_target(NTFY);
     wait("the warning", || {

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from windlass_lib.errors import Failure, printable
 
-from ..errors import EXPECTED
+from ..errors import EXPECTED, ChangedMeanwhile
 from ..system import CHUNK, Json, require_room
 from . import sqlite, stream
 from .order import position
@@ -26,7 +26,7 @@ from .stream import Item, OpenFile
 
 # Redis and CouchDB only append to these files, or replace them, so an open file and its length are as good as a copy.
 APPENDED = re.compile(r"\.(aof|aof\.manifest|rdb|couch)$")
-# A file that has not changed for so long is sent without a copy. If it changes meanwhile, the next pull copies it.
+# A file that has not changed for so long is sent without a copy. If it changes meanwhile, the next attempt copies it.
 IDLE_SECONDS = sqlite.IDLE_SECONDS
 # A file that changed a moment ago may change again under the same time.
 SETTLED_SECONDS = 2
@@ -75,10 +75,10 @@ class _Kept:
     def content(self, path: str) -> Iterator[bytes]:
         for offset in range(0, self.size, CHUNK):
             if not (chunk := os.pread(self.handle, min(CHUNK, self.size - offset), offset)):
-                raise Failure(f"{path} was cut while it was sent")
+                raise ChangedMeanwhile(f"{path} was cut while it was sent")
             yield chunk
         if self.mtime not in (None, os.fstat(self.handle).st_mtime_ns):
-            raise Failure(f"{path} changed while it was sent")
+            raise ChangedMeanwhile(f"{path} changed while it was sent")
 
 
 def _state(path: str, info: os.stat_result) -> tuple[int, ...]:

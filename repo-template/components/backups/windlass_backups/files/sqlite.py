@@ -17,7 +17,7 @@ from typing import IO
 
 from windlass_lib.errors import Failure
 
-from ..errors import EXPECTED
+from ..errors import EXPECTED, ChangedMeanwhile
 from ..system import CHUNK, chunks, require_room
 from .stream import SINGLE_FILE, Item, OpenFile
 
@@ -125,10 +125,10 @@ def _read(copy: IO[bytes]) -> Iterator[bytes]:
 
 
 def _idle(file: OpenFile, state: tuple[int, int]) -> Iterator[bytes]:
-    """Needs neither room nor locks. After a failure the database is no longer idle, so the next pull makes a copy."""
+    """Needs neither room nor locks. After a failure the database is no longer idle, so the next attempt makes a copy."""
     yield from file.item()[1] or ()
     if _state(file.handle) != state:
-        raise Failure(f"{file.name} changed while it was sent")
+        raise ChangedMeanwhile(f"{file.name} changed while it was sent")
 
 
 class Copier:

@@ -14,7 +14,7 @@ from windlass_lib.errors import Failure
 
 from .. import space
 from ..datasets import Dataset
-from ..errors import EXPECTED, DiskFull
+from ..errors import EXPECTED, ChangedMeanwhile, DiskFull, ProcessFailure
 from ..files import inventory, live_files, stream
 from ..files.order import position
 from ..galera.chains import chains
@@ -26,6 +26,7 @@ from .connection import connect
 from .store import Series, Snapshot
 
 ANSWER_SECONDS = 30
+ATTEMPTS = 4
 REDIS_FILE = re.compile(r"appendonlydir|.*\.(aof|rdb)")
 
 
@@ -131,6 +132,17 @@ def _fetch(dataset: Dataset, node: str) -> str:
     return f"{counted(count, 'file')}, {size(total)}"
 
 
+def _fetch_settled(dataset: Dataset, node: str) -> str:
+    """An idle file that changed during an attempt is not idle in the next, so the node sends a copy of it."""
+    for _ in range(ATTEMPTS - 1):
+        try:
+            return _fetch(dataset, node)
+        except ProcessFailure as error:
+            if error.status != ChangedMeanwhile.STATUS:
+                raise
+    return _fetch(dataset, node)
+
+
 def _check_logs(series: Series) -> None:
     if not (found := chains(series.snapshots()[-1].files)):
         raise Failure("the node sent no dump")
@@ -141,7 +153,7 @@ def _check_logs(series: Series) -> None:
 def _pull(dataset: Dataset) -> str:
     for node in dataset.nodes:
         try:
-            result = _fetch(dataset, node)
+            result = _fetch_settled(dataset, node)
             break
         except EXPECTED:
             if node == dataset.nodes[-1]:

@@ -10,12 +10,13 @@ use crate::app::compose::variables::without_debug;
 use crate::app::names::file_name;
 use crate::app::source::code_fault::{CodeFault, CodeLine, code_lines};
 use crate::app::source::django::DjangoSettings;
-use crate::app::source::paths;
+use crate::app::source::given::AppSource;
+use crate::app::source::{flask, paths};
 use crate::app::words::{find, is_match};
 
 const MAIN_FILE: &str =
     r"\A(\w+/){0,2}(__init__|app|index|main|run|server|wsgi)\.([cm]?[jt]s|py)\z";
-const NOT_PRODUCTION: &str = r"(\A|/)(docs|examples?|node_modules|tests?|vendor|venv)/";
+pub(super) const NOT_PRODUCTION: &str = r"(\A|/)(docs|examples?|node_modules|tests?|vendor|venv)/";
 const FLASK_KEY: &str = r#"\A\s*\w*app\.(secret_key|config\[["']SECRET_KEY["']\]) *="#;
 
 /// The variables that the application gets, also from a committed `.env` in its image.
@@ -62,6 +63,7 @@ pub(super) fn django_settings(
 
 /// Only those who know a site's password could see these, so such a site gets warnings instead.
 pub(super) fn review(
+    source: &AppSource,
     project: &AppProject,
     application: &ProjectService,
     proposal: &mut AppProposal,
@@ -69,18 +71,20 @@ pub(super) fn review(
     if proposal.options.settings.password {
         return;
     }
-    for (name, value) in variables(project, application, proposal) {
+    let received = variables(project, application, proposal);
+    for (name, value) in &received {
         let mut given = proposal.options.variables.plain.iter();
-        if let Some(off) = without_debug(&name, &value, &proposal.app.name)
-            && given.all(|(other, _)| *other != name)
+        if let Some(off) = without_debug(name, value, &proposal.app.name)
+            && given.all(|(other, _)| other != name)
         {
             let problem =
                 format!("with {name}={value}, errors may show visitors the code and its settings");
-            proposal.refusal.set_variable(problem, &name, off);
+            proposal.refusal.set_variable(problem, name, off);
         }
     }
+    review_start(source, project, application, proposal);
     let django = django_settings(project, application, proposal);
-    let debug = django.debug();
+    let debug = django.debug_with(&received);
     let hosts = django.no_hosts().filter(|_| debug.is_some());
     let faults = &mut proposal.refusal.faults;
     faults.extend(debug.into_iter().chain(hosts).chain(django.fixed_key()));
@@ -97,6 +101,36 @@ pub(super) fn review(
         let script = format!(r"\bpython[\d.]* (-u )?(\./)?{}\b", regex::escape(file));
         faults.extend(flask_debugger(&lines).filter(|_| is_match(&script, &command)));
         faults.extend(flask_key(&lines).or_else(|| session_key(&lines)));
+    }
+}
+
+/// Refuses `flask run --debug`, in the file that has that option.
+fn review_start(
+    source: &AppSource,
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
+) {
+    let command = match source.web_command() {
+        Some(line) => application.with_scripts(line),
+        None => application.command(project),
+    };
+    let start = format!("{} {command}", application.entrypoint(project));
+    if !flask::starts_debugger(&start) {
+        return;
+    }
+    let scripts = application.files.iter().map(|it| application.dir.join(it));
+    let mut files = Vec::from_iter(
+        scripts.filter(|it| is_match(r"\.sh\z", file_name(it)) && start.contains(file_name(it))),
+    );
+    let web = source.declaration.web.as_ref();
+    files.extend(web.map(|it| source.home.join(it.file)));
+    files.extend([&project.shown, &application.dockerfile].map(|it| source.root.join(it)));
+    if let Some(fault) = files.iter().find_map(|it| flask::debug_option(it)) {
+        proposal.refusal.faults.push(fault);
+    } else {
+        let words = "{} starts Flask with --debug, which shows visitors the code and a console. Remove that option.";
+        proposal.warn(words, [&application.name]);
     }
 }
 

@@ -6,12 +6,16 @@ use std::path::Path;
 use serde::Deserialize;
 use windlass_model::yaml;
 
+use crate::app::source::django::manage_file;
 use crate::app::source::folder::{listed, read_text};
 use crate::app::words::{find, find_all, is_match};
 
 const NOT_PRODUCTION: &str = r"(^|/)(docs|examples?|node_modules|tests?|vendor|\.?venv)/|[/_](dev|development|local|tests?|testing)\.\w+$";
 /// `os.environ["NAME"]` and `ENV.fetch('NAME'`, or `process.env.NAME`.
 const READ: &str = r#"(?:[(\[]\s*["']|\benv\.)([A-Z][A-Z0-9_]{2,})\b"#;
+const DJANGO: &str = "Django";
+/// These may lie at the top, above the folder of manage.py.
+const PYTHON_PACKAGES: &str = r"\A(requirements(/\w+)?\.txt|pyproject\.toml|Pipfile)\z";
 const EXPECTED: &str = r#"[:=] *(?:process\.env\.(\w+)!?|(?:os\.getenv|os\.environ\.get|os\.Getenv)\(["'](\w+)["']\)) *(?:[,;}]|$)"#;
 const REQUIRED: &str = r#"^\w.*(?:environ\[|= env\()["'](\w+)["'][\])]|fetch_env!\("(\w+)"|get_env\("(\w+)"\) \|\|\s+raise|ENV\.fetch\(["'](\w+)["']\)\s*(?:$|%>)"#;
 
@@ -115,6 +119,24 @@ fn detect<'f>(all: &'f [Framework], files: &[String]) -> Option<(&'f Framework, 
     })
 }
 
+/// As `detect`, but a Django project may be in a folder of any name, unless another framework is found.
+fn detect_in_code<'f>(
+    all: &'f [Framework],
+    files: &[String],
+    read: &dyn Fn(&str) -> String,
+) -> Option<(&'f Framework, String, String)> {
+    let usual = detect(all, files);
+    if usual.as_ref().is_none_or(|(it, ..)| it.name == "any")
+        && let Some(manage) = manage_file(files, read)
+        && read(manage).contains("DJANGO_SETTINGS_MODULE")
+        && let Some(django) = all.iter().find(|it| it.name == DJANGO)
+    {
+        let root = manage.trim_end_matches("manage.py").to_owned();
+        return Some((django, root, manage.clone()));
+    }
+    usual
+}
+
 pub(crate) fn is_project(dir: &Path) -> bool {
     detect(&frameworks(), &listed(dir).unwrap_or_default()).is_some()
 }
@@ -163,7 +185,7 @@ impl CodeFacts {
     pub(super) fn of(files: &[String], read: &dyn Fn(&str) -> String) -> Self {
         let (all, mut known) = (frameworks(), Self::default());
         let mut names = vec!["any".to_owned()];
-        if let Some((framework, root, marker)) = detect(&all, files) {
+        if let Some((framework, root, marker)) = detect_in_code(&all, files, read) {
             names = [std::slice::from_ref(&framework.name), &framework.like].concat();
             known.reads.extend(
                 framework
@@ -185,14 +207,20 @@ impl CodeFacts {
 
     fn apply(&mut self, framework: &Framework, files: &[String], read: &dyn Fn(&str) -> String) {
         let root = self.root.clone();
+        let is_django = self
+            .framework
+            .as_ref()
+            .is_some_and(|(name, _)| name == DJANGO);
+        let is_shared = |file: &str| is_django && is_match(PYTHON_PACKAGES, file);
         let whole = |pattern: &str| format!("^(?:{pattern})$");
         let matching =
             |pattern: &str| {
                 let (pattern, inner) = (
                     whole(pattern),
-                    files
-                        .iter()
-                        .filter_map(|file| Some((file.strip_prefix(&root)?, file))),
+                    files.iter().filter_map(|file| {
+                        let shared = is_shared(file).then_some(file.as_str());
+                        Some((file.strip_prefix(&root).or(shared)?, file))
+                    }),
                 );
                 Vec::from_iter(inner.filter(|(path, _)| {
                     is_match(&pattern, path) && !is_match(NOT_PRODUCTION, path)

@@ -15,6 +15,7 @@ mod lost_database;
 mod migration;
 pub(crate) mod missing;
 mod mounts;
+mod opened_databases;
 mod project;
 mod project_service;
 mod proposed;
@@ -94,7 +95,7 @@ pub(super) fn make(
     for fact in application.code.all(Topic::Warning) {
         proposal.warn(&format!("{{}} {}.", fact.value), [&fact.file]);
     }
-    exposure::review(&project, &application, proposal);
+    exposure::review(source, &project, &application, proposal);
     if proposal.missing.is_empty() {
         proposal.refusal.raise(source, &proposal.options.typed)?;
     }

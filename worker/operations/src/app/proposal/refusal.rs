@@ -34,10 +34,14 @@ impl Refusal {
         let mut words = typed.to_vec();
         for (name, (problem, value)) in &self.variables {
             writeln!(list, "- {}", clean(problem))?;
-            let (start, new) = (format!("{name}="), format!("{name}={value}"));
-            match words.iter_mut().find(|word| word.starts_with(&start)) {
-                Some(word) => *word = new,
-                None => words.extend(["-e".to_owned(), new]),
+            let starts = ["", "-e", "--env="].map(|option| format!("{option}{name}="));
+            let given = words.iter_mut().find_map(|word| {
+                let start = starts.iter().find(|it| word.starts_with(it.as_str()))?;
+                Some((word, start))
+            });
+            match given {
+                Some((word, start)) => *word = format!("{start}{value}"),
+                None => words.extend(["-e".to_owned(), format!("{name}={value}")]),
             }
         }
         if !self.variables.is_empty() {

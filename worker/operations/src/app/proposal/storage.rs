@@ -10,10 +10,12 @@ use super::frameworks::{CodeFact, Topic};
 use super::lost_database::DatabaseFate;
 use super::mounts::CODE;
 use super::project_service::ProjectService;
-use super::{AppProject, AppProposal, exposure, lost_database, migration, mounts, settings};
+use super::{
+    AppProject, AppProposal, exposure, lost_database, migration, mounts, opened_databases, settings,
+};
 use crate::app::description::AppDescription;
 use crate::app::names::{file_name, folder_of, label, normalized};
-use crate::app::options::AppVolume;
+use crate::app::options::{AppVolume, DatabaseOption};
 use crate::app::platform::FLY_TOML;
 use crate::app::words::{find, is_match};
 
@@ -54,8 +56,11 @@ pub(super) fn propose(
         let words = "Django's settings name only SQLite, so the application does not use its database server. To change that, see `windlass help {}`.";
         proposal.warn(words, ["django"]);
     }
-    let is_kept = (server == ProposedDatabase::None || ignores_server)
-        && keep_sqlite(project, application, proposal);
+    let mut is_kept = false;
+    if server == ProposedDatabase::None || ignores_server {
+        is_kept = keep_sqlite(project, application, proposal);
+        is_kept |= keep_opened(project, application, proposal);
+    }
     if proposal.app.guesses {
         for fact in application.code.all(Topic::Uploads) {
             let folder = keep(project, application, fact, proposal);
@@ -192,6 +197,69 @@ fn keep_sqlite(
     );
     proposal.app.database_folders.push(folder);
     true
+}
+
+/// Keeps each file that the code opens, since the one that `keep_sqlite` has found may be another.
+/// Returns whether one of them has a volume.
+fn keep_opened(
+    project: &AppProject,
+    application: &ProjectService,
+    proposal: &mut AppProposal,
+) -> bool {
+    // A pending correction may name the same lines.
+    if !proposal.app.guesses
+        || !application.is_built
+        || proposal.options.settings.database == Some(DatabaseOption::None)
+        || !proposal.refusal.faults.is_empty()
+    {
+        return false;
+    }
+    let received = settings::received(project, application);
+    let mut is_kept = false;
+    for opened in opened_databases::all(application) {
+        if proposal.app.variables.contains_key(&opened.variable) {
+            continue;
+        }
+        let given = received.get(&opened.variable);
+        let Some(path) =
+            given.map_or_else(|| Some(opened.path.clone()), |it| find(SQLITE_FILE, it))
+        else {
+            continue;
+        };
+        let mut fact = CodeFact {
+            topic: Topic::Sqlite,
+            value: folder_of(Path::new(&path)).display().to_string(),
+            file: opened.file.clone(),
+        };
+        let mounted = mounts::mounted(project, application, proposal);
+        let is_lost = match located(application, &fact) {
+            Some(folder) => {
+                mounted.iter().all(|(_, outer)| !folder.starts_with(outer))
+                    && is_among_code(application, &fact, &folder)
+            }
+            None => fact.value == ".",
+        };
+        if is_lost {
+            let fate = match given {
+                Some(value) => {
+                    lost_database::refuse_value(&opened.variable, value, &path, proposal)
+                }
+                None => lost_database::settle_further(application, &opened, proposal),
+            };
+            match fate {
+                DatabaseFate::Moved => lost_database::FOLDER.clone_into(&mut fact.value),
+                DatabaseFate::Refused => continue,
+                DatabaseFate::Unknown => {}
+            }
+        }
+        if let Some(folder) = keep(project, application, &fact, proposal) {
+            is_kept = true;
+            if !proposal.app.database_folders.contains(&folder) {
+                proposal.app.database_folders.push(folder);
+            }
+        }
+    }
+    is_kept
 }
 
 /// Whether no volume keeps the database's folder, and none could.

@@ -136,7 +136,7 @@ impl FolderCopy {
         cluster: &Path,
         key: (String, String),
     ) -> Result<()> {
-        let context = sources.store(cluster, &mut self.omitted)?;
+        let context = sources.store(cluster, &mut self.omitted, self.confined_to.as_deref())?;
         self.contexts
             .insert((sources.context.clone(), key.1.clone()));
         self.tell(match sources.edits() {
@@ -195,7 +195,7 @@ impl FolderCopy {
         let mut omitted = OmittedFiles::default();
         let kept = omitted.screen(&top, real.strip_prefix(&top)?, &start, origin);
         let advice = "list it under `env_file` or `secrets` instead, where it gets encrypted";
-        if let Some(why) = omitted.explain(&real) {
+        if let Some(why) = omitted.explain(&real, self.confined_to.as_deref()) {
             bail!("it mounts {why}. For credentials, {advice}");
         }
         ensure!(

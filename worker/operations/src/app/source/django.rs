@@ -1,14 +1,20 @@
 //! Reads the Django settings that would be in force, through the modules that they import.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::code_fault::{CodeFault, CodeLine, code_lines};
 use super::folder::{docker_ignore, read_text};
-use crate::app::words::{find, is_match};
+use crate::app::words::{find, find_all, is_match};
 
 const MOST_MODULES: usize = 30;
 const DEFAULT_MODULE: &str = r#"DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)["']"#;
+const OF_OTHERS: &str =
+    r"(\A|/)(\.[^/]*|docs|examples?|node_modules|site-packages|tests?|vendor|venv)/";
 const OTHER_ENGINE: &str = r"backends\.(mysql|oracle|postg)";
+/// An assignment of a variable's unconverted text. The group is the variable's name.
+const VARIABLE_TEXT: &str = r#"\A[^=]*= *(?:bool\()?(?:os\.)?(?:environ\.get|getenv)\(["'](\w+)["'][^()]*\)\)?\s*(?:#.*)?\z"#;
+const TRUE_DEFAULT: &str = r#"\A[^#]*, *(default *= *)?(True|1|["'][^"'])"#;
 
 #[derive(Default)]
 pub(crate) struct DjangoSettings {
@@ -43,7 +49,7 @@ impl Modules<'_> {
     }
 
     fn in_packages(&self, name: &str) -> impl Iterator<Item = &str> {
-        let pattern = format!(r"\A{}\w+/{name}\.py\z", self.root);
+        let pattern = format!(r"\A{}\w+/{name}\.py\z", regex::escape(self.root));
         let files = self.files.iter().map(|file| file.as_str());
         files.filter(move |file| is_match(&pattern, file))
     }
@@ -67,11 +73,10 @@ impl DjangoSettings {
     /// command names. The settings are empty for any other framework.
     pub(crate) fn read(dir: &Path, files: &[String], module: Option<&str>) -> Self {
         let mut settings = Self::default();
-        let managers = files
-            .iter()
-            .filter(|it| is_match(r"\A(\w+/)?manage\.py\z", it));
-        let (Some(manage), Ok(dir)) = (managers.min_by_key(|it| it.len()), dir.canonicalize())
-        else {
+        let manage = manage_file(files, &|file| {
+            read_text(&dir.join(file)).unwrap_or_default()
+        });
+        let (Some(manage), Ok(dir)) = (manage, dir.canonicalize()) else {
             return settings;
         };
         let ignore = docker_ignore(&dir, "Dockerfile").ok();
@@ -103,10 +108,10 @@ impl DjangoSettings {
             return;
         }
         loaded.push(file.to_owned());
-        let (mut is_quoted, mut follows_try) = (false, false);
+        let (mut quote, mut follows_try) = (None, false);
         for line in code_lines(&modules.dir.join(file)) {
-            let was_quoted = is_quoted;
-            is_quoted ^= line.text.matches(r#"""""#).count() % 2 == 1;
+            let was_quoted = quote.is_some();
+            quote = open_quote(quote, &line.text);
             if was_quoted || line.text.trim().is_empty() {
                 continue;
             }
@@ -129,7 +134,19 @@ impl DjangoSettings {
     }
 
     pub(crate) fn debug(&self) -> Option<CodeFault> {
+        self.debug_with(&BTreeMap::new())
+    }
+
+    /// `variables` are those that the application is known to get.
+    pub(crate) fn debug_with(&self, variables: &BTreeMap<String, String>) -> Option<CodeFault> {
         let (line, _) = self.assignment("DEBUG")?.first()?;
+        if let Some(name) = find(VARIABLE_TEXT, &line.text) {
+            let is_set = variables.get(&name).is_some_and(|it| !it.is_empty());
+            let problem = "any text switches DEBUG on, even False, and then each error shows visitors the code";
+            let new = format!(r#"= os.environ.get("{name}") == "1""#);
+            return (is_set || is_match(TRUE_DEFAULT, &line.text))
+                .then(|| line.fault(problem, "=[^#]*)", &new));
+        }
         let value = find(r"\A[^=]*= *(True|1)\s*(?:#.*)?\z", &line.text)?;
         let problem = "with DEBUG on, each error shows visitors the code and its settings";
         let new = r#"= os.environ.get("DEBUG") == "1""#;
@@ -191,4 +208,33 @@ impl DjangoSettings {
     pub(crate) fn is_empty(&self) -> bool {
         self.lines.is_empty()
     }
+}
+
+/// The project's manage.py: the uppermost one that names settings, or else one near the top.
+pub(crate) fn manage_file<'f>(
+    files: &'f [String],
+    read: &dyn Fn(&str) -> String,
+) -> Option<&'f String> {
+    let named = files
+        .iter()
+        .filter(|it| is_match(r"(\A|/)manage\.py\z", it) && !is_match(OF_OTHERS, it));
+    let mut own = Vec::from_iter(named);
+    own.sort_by_key(|it| (it.matches('/').count(), it.len()));
+    let certain = own
+        .iter()
+        .find(|it| read(it).contains("DJANGO_SETTINGS_MODULE"));
+    let near = own.first().filter(|it| it.matches('/').count() < 2);
+    certain.or(near).copied()
+}
+
+/// The triple quote that is open after the line. `open` is the one that was open before it.
+fn open_quote(mut open: Option<String>, line: &str) -> Option<String> {
+    for quote in find_all(r#""{3}|'{3}"#, line, "$0") {
+        if open.is_none() {
+            open = Some(quote);
+        } else if open == Some(quote) {
+            open = None;
+        }
+    }
+    open
 }

@@ -4,6 +4,7 @@ pub(super) mod code_fault;
 pub(super) mod copy;
 pub(super) mod django;
 pub(super) mod dockerfile;
+pub(super) mod flask;
 pub(super) mod folder;
 pub(super) mod follow_address;
 pub(super) mod git_context;

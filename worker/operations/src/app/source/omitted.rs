@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use windlass_report::report::message::Text;
 
-use super::folder::git_alone;
+use super::folder::{git_alone, is_in_checkout, is_tracked};
 use super::sensitive::{is_credential, is_data, is_public_env_file, without_secrets};
 use crate::app::names::folder_of;
 use crate::shell_word::quoted;
@@ -17,6 +17,8 @@ use crate::shell_word::quoted;
 const PUBLIC: &str = "windlass-public";
 /// A folder with one of these files belongs to a database server.
 const SERVER_FILES: [&str; 3] = ["PG_VERSION", "WiredTiger", "ibdata1"];
+/// These have a meaning in Git's patterns.
+const WILDCARDS: [char; 4] = ['\\', '[', '*', '?'];
 const SEARCHED_BYTES: u64 = 1 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,10 +45,20 @@ impl OmissionReason {
     pub(crate) fn correction(self, folder: &Path, file: &str) -> String {
         let shown = |path: &Path| quoted(&path.to_string_lossy());
         match self {
-            Self::Untracked => format!("git -C {} add -f {}", shown(folder), quoted(file)),
+            Self::Untracked => {
+                let magic = if file.contains(WILDCARDS) {
+                    ":(literal)"
+                } else {
+                    ""
+                };
+                let path = quoted(&format!("{magic}{file}"));
+                format!("git -C {} add -f {path}", shown(folder))
+            }
             _ => {
-                let line = quoted(&format!("/{} {PUBLIC}", file.replace(' ', "?")));
-                format!("echo {line} >>{}", shown(&folder.join(".gitattributes")))
+                let line = quoted(&format!("/{} {PUBLIC}", pattern_of(file)));
+                // Joined to an unfinished `* text=auto`, the attribute would release every file.
+                let attributes = shown(&folder.join(".gitattributes"));
+                format!(r"printf '\n%s\n' {line} >>{attributes}")
             }
         }
     }
@@ -79,6 +91,8 @@ pub(crate) struct OmittedFiles {
     files: BTreeMap<(OmissionReason, PathBuf), BTreeSet<String>>,
     /// The files that only the application's Compose file shows to have passwords.
     pub(crate) encrypted: BTreeSet<String>,
+    /// The files with the attribute `PUBLIC`, by the folder at which their paths begin.
+    public: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
 }
 
 impl OmittedFiles {
@@ -116,7 +130,7 @@ impl OmittedFiles {
         let has_credentials = (is_recognised || origin == FileOrigin::Encrypted)
             && (is_loose || !is_public_env_file(path, bytes));
         let has_data = is_loose && (is_data(path, bytes) || is_of_server(top, path));
-        if !has_credentials && !has_data || is_marked_public(top, path) {
+        if !has_credentials && !has_data || self.is_marked_public(top, path) {
             return Some(bytes.into());
         }
         if !has_credentials {
@@ -138,8 +152,24 @@ impl OmittedFiles {
         None
     }
 
+    /// One listing serves all files of a folder, because a virtualenv named `.env` has thousands.
+    fn is_marked_public(&mut self, top: &Path, path: &Path) -> bool {
+        // The listing has neither missing files nor those of a submodule.
+        let mut inner = path
+            .ancestors()
+            .skip(1)
+            .filter(|it| !it.as_os_str().is_empty());
+        if !top.join(path).exists() || inner.any(|it| top.join(it).join(".git").exists()) {
+            let printed = git_alone(top, &["check-attr", PUBLIC, "--", &path.to_string_lossy()]);
+            return printed.is_ok_and(|line| line.ends_with(": set"));
+        }
+        let known = self.public.entry(top.to_owned());
+        known.or_insert_with(|| marked_public(top)).contains(path)
+    }
+
     /// Why the file at this absolute path is left out, and the command that releases it.
-    pub(crate) fn explain(&self, file: &Path) -> Option<String> {
+    /// `clone` is as in `notes`.
+    pub(crate) fn explain(&self, file: &Path, clone: Option<&Path>) -> Option<String> {
         self.files.iter().find_map(|((reason, folder), paths)| {
             let path = paths.get(file.strip_prefix(folder).ok()?.to_str()?)?;
             let why = match reason {
@@ -148,23 +178,47 @@ impl OmittedFiles {
                 OmissionReason::Data => "may hold data",
                 OmissionReason::SecretValues => return None,
             };
-            let command = reason.correction(folder, path);
-            Some(format!("{path}, which {why}. If the cluster's repository may have it unencrypted, run `{command}`"))
+            let (own, place) = for_owner(folder, clone);
+            let mut command = reason.correction(own, path);
+            if *reason == OmissionReason::Credentials && is_in_checkout(folder) && !is_tracked(file) {
+                command.push_str(" && ");
+                command.push_str(&OmissionReason::Untracked.correction(own, path));
+            }
+            Some(format!("{path}, which {why}. If the cluster's repository may have it unencrypted, run `{command}`{place}"))
         })
     }
 
     /// `clone` is a scratch checkout, whose path means nothing to the owner.
     pub(crate) fn notes(&self, clone: Option<&Path>) -> Vec<Text> {
         let notes = self.files.iter().map(|((reason, folder), paths)| {
-            let folder = clone
-                .and_then(|it| folder.strip_prefix(it).ok())
-                .unwrap_or(folder);
+            let (folder, place) = for_owner(folder, clone);
             let [lead, advice] = reason.words();
+            let mut advice = advice.replace("`{}`", &format!("`{{}}`{place}"));
+            if *reason != OmissionReason::Untracked && paths.iter().any(|it| pattern_of(it) != *it) {
+                advice.push_str(" In FILE, put a backslash before [, * and ?, and write a space as [[:space:]].");
+            }
             Text::from(lead)
                 .join(Text::list(paths, 10))
-                .join(Text::fill(advice, [reason.correction(folder, "FILE")]))
+                .join(Text::fill(&advice, [reason.correction(folder, "FILE")]))
         });
         notes.collect()
+    }
+}
+
+/// The pattern of .gitattributes that matches this path.
+fn pattern_of(path: &str) -> String {
+    String::from_iter(path.chars().map(|c| match c {
+        ' ' | '\t' => "[[:space:]]".to_owned(),
+        _ if WILDCARDS.contains(&c) => format!(r"\{c}"),
+        _ => c.to_string(),
+    }))
+}
+
+/// The folder as the owner has it, and the words that say where to run a command for it.
+fn for_owner<'p>(folder: &'p Path, clone: Option<&Path>) -> (&'p Path, &'static str) {
+    match clone.and_then(|it| folder.strip_prefix(it).ok()) {
+        Some(inner) => (inner, " at the top of your checkout of the application"),
+        None => (folder, ""),
     }
 }
 
@@ -177,12 +231,40 @@ pub(crate) fn start_of(path: &Path) -> Vec<u8> {
     bytes
 }
 
-fn is_marked_public(top: &Path, path: &Path) -> bool {
-    let printed = git_alone(top, &["check-attr", PUBLIC, "--", &path.to_string_lossy()]);
-    printed.is_ok_and(|line| line.ends_with(": set"))
+fn marked_public(top: &Path) -> BTreeSet<PathBuf> {
+    let marked = format!(":(attr:{PUBLIC})");
+    let printed = git_alone(top, &["ls-files", "-z", "--others", &marked]).unwrap_or_default();
+    printed.split_terminator('\0').map(PathBuf::from).collect()
 }
 
 fn is_of_server(top: &Path, path: &Path) -> bool {
     let mut folders = path.ancestors().skip(1).map(|folder| top.join(folder));
     folders.any(|folder| SERVER_FILES.iter().any(|name| folder.join(name).is_file()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn a_correction_releases_its_file_and_no_other() {
+        let top = tempfile::tempdir().unwrap();
+        let files = ["[id] *.db", "i a.db", "[id]x*.db", "[id] b.db"];
+        for file in files {
+            fs::write(top.path().join(file), "").unwrap();
+        }
+        let command = OmissionReason::Data.correction(top.path(), files[0]);
+        let ended = Command::new("sh").args(["-c", &command]).status();
+        assert!(ended.unwrap().success());
+        let mut omitted = OmittedFiles::default();
+        let released = files.map(|file| {
+            omitted
+                .screen(top.path(), Path::new(file), b"", FileOrigin::Loose)
+                .is_some()
+        });
+        assert_eq!(released, [true, false, false, false]);
+    }
 }

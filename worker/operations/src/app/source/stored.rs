@@ -357,7 +357,13 @@ impl BuildSources {
     }
 
     /// Returns the context for the stack. `omitted` gets the files that are left out.
-    pub(crate) fn store(&self, cluster: &Path, omitted: &mut OmittedFiles) -> Result<GitContext> {
+    /// `clone` is the scratch checkout of a Git URL.
+    pub(crate) fn store(
+        &self,
+        cluster: &Path,
+        omitted: &mut OmittedFiles,
+        clone: Option<&Path>,
+    ) -> Result<GitContext> {
         self.refuse_oversize()?;
         omitted.extend(&self.omitted);
         let (target, mut index) = (Repository::discover(cluster)?, Index::new()?);
@@ -398,7 +404,7 @@ impl BuildSources {
         let mut needed = self.needed.iter();
         let is_stored = |path: &Path| index.get_path(self.relative(path), 0).is_some();
         if let Some(why) =
-            needed.find_map(|path| omitted.explain(path).filter(|_| !is_stored(path)))
+            needed.find_map(|path| omitted.explain(path, clone).filter(|_| !is_stored(path)))
         {
             bail!("the Dockerfile copies {why}");
         }

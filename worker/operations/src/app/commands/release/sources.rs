@@ -132,13 +132,13 @@ impl ReleasedStack {
             self.compose.encrypted_files(&root),
         );
         let mut sources = BuildSources::read(&root, &dir, dockerfile, &private)?;
-        let screened = sources.store(session.repo(), &mut OmittedFiles::default());
+        let screened = sources.store(session.repo(), &mut OmittedFiles::default(), None);
         let again = match screened {
             Ok(again) if again.url == context.url => again,
             // The release may have had files that are left out now.
             _ => {
                 sources.keep_all();
-                sources.store(session.repo(), &mut OmittedFiles::default())?
+                sources.store(session.repo(), &mut OmittedFiles::default(), None)?
             }
         };
         ensure!(

@@ -104,9 +104,13 @@ fn secure(
         && let Some(meant) = new.stack(name)
     {
         notes.extend(queues::keep(compose, meant)?);
-        taken
-            .warnings
-            .extend(debug_mode::switch_off(compose, old, &new, name)?);
+        taken.warnings.extend(debug_mode::switch_off(
+            compose,
+            change.snapshot(),
+            old,
+            &new,
+            name,
+        )?);
         change.put(&compose.path, &compose.text);
     }
     Ok(notes)
