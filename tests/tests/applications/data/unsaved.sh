@@ -147,6 +147,6 @@ inside vps2 blog 'mkdir /attachments; echo last >/attachments/a'
 fails windlass run upgrades reboot --node vps2 --yes
 names 'nothing was changed' 'windlass run stacks move blog'
 rm -r components/stacks stacks
-sed -i /^components:/d cluster.yaml
+sed -i '/^components:/d; /^policy:/a\  limits: { files: 100% }' cluster.yaml
 roll
 is last on vps2 "cat $saved/blog/*/files/a"
