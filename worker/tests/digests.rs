@@ -121,6 +121,7 @@ fn quarantine(model: &Model, components: &Components, bundle: &Bundle) -> Digest
         rolled_back: Vec::new(),
         components: BTreeMap::new(),
         failed: Vec::new(),
+        rolling_task: None,
         addresses: HeldAddresses::default(),
     };
     let empty = NodeObservation::State(Box::new(empty));

@@ -89,11 +89,11 @@ fn arguments_are_bound_by_position_or_name_in_their_normal_form() {
     let mut tasks = release(keys, "vps1").tasks.into_iter();
     let task = tasks.find(|task| task.name.as_str() == "logs").unwrap();
     assert_eq!(
-        task_usage(task),
+        task_usage(&task),
         "windlass run mine logs STACK [SERVICE] [AGE]"
     );
     let bind = |line: &str| {
-        let values = bind_arguments(task, &Vec::from_iter(line.split(' ').map(str::to_owned)))?;
+        let values = bind_arguments(&task, &Vec::from_iter(line.split(' ').map(str::to_owned)))?;
         Ok(Vec::from_iter(values.into_iter().map(|(_, value)| value)).join("|"))
     };
     assert_eq!(bind("shop"), Ok("shop||60".into()));

@@ -31,6 +31,7 @@ fn text(changes: &[PublicChange]) -> String {
             PublicThing::Certificate { name, hosts } => {
                 writeln!(text, "{sign} {name} {hosts:?} {at}")
             }
+            PublicThing::Shown(shown) => writeln!(text, "{sign} {shown:?} {at}"),
         };
     }
     text

@@ -425,7 +425,7 @@ fn forwards(
         .model
         .forwards
         .values()
-        .filter(|it| it.allow.is_none() && !it.is_closed())
+        .filter(|it| it.allow.is_none() && !it.is_stopped)
     {
         let ports = forward
             .listen

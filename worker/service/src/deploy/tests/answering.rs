@@ -73,7 +73,7 @@ async fn a_worker_that_was_told_nothing_does_not_answer_again() {
         place
             .paper
             .sheet()
-            .requests
+            .pull_requests
             .entry(REQUEST)
             .and_modify(request);
         let comment = place.paper.says(REQUEST, login, words);
@@ -258,7 +258,7 @@ async fn who_has_a_merge_rolled_or_types_too_late_hears_of_it_at_once() {
     place
         .paper
         .sheet()
-        .requests
+        .pull_requests
         .get_mut(&REQUEST)
         .unwrap()
         .stage = PullRequestState::Closed;

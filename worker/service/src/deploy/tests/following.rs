@@ -100,7 +100,7 @@ async fn a_word_is_for_the_head_that_was_shown_when_it_was_typed() {
     place
         .paper
         .sheet()
-        .requests
+        .pull_requests
         .get_mut(&REQUEST)
         .unwrap()
         .author = stranger;
