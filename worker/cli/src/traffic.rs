@@ -76,13 +76,8 @@ pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Re
         need.require(&*session.snapshot(None)?, "haproxy")?;
     }
     let summary = summary?;
-    let text = || {
-        summary.text(
-            named.is_some(),
-            &session.output.layout(),
-            &ZonedDateTime::now(),
-        )
-    };
+    let (layout, now) = (session.output.layout(), ZonedDateTime::now());
+    let text = || summary.text(named.is_some(), &layout, &now);
     session.output.result(&summary, text)?;
     Ok(if summary.is_complete() {
         best

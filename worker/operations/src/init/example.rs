@@ -23,15 +23,9 @@ const MADE_UP_DOMAIN: &str = "example.org";
 pub(super) fn run(session: &Checkout, name: &str, args: &InitOptions) -> Result<()> {
     machines::check_count(args.nodes.len())?;
     let mut change = RepoChange::create(session, &args.dir);
-    starter::put(
-        &mut change,
-        session.built_in(),
-        starter::StarterKind::Example(name),
-    )?;
-    let example = session
-        .built_in()
-        .catalog
-        .get_dir(format!("examples/{name}"));
+    let built_in = session.built_in();
+    starter::put(&mut change, built_in, starter::StarterKind::Example(name))?;
+    let example = built_in.catalog.get_dir(format!("examples/{name}"));
     let domain = args
         .domain
         .as_ref()

@@ -211,12 +211,8 @@ impl<R: ReadOnlyFleet> PreviewRunner<R> {
         );
         let mut findings = located(refused, snapshot);
         let (model, mut observed) = (model?.ok_or(NO_CLUSTER)?, observed?);
-        let of_ours = renamed_cluster::examine(
-            &self.source,
-            &preview.pull_request.base,
-            &model,
-            &mut observed,
-        );
+        let branch = &preview.pull_request.base;
+        let of_ours = renamed_cluster::examine(&self.source, branch, &model, &mut observed);
         of_ours.await.map_err(error_text)?;
         let base = &answers.baseline;
         findings.extend(self.examine(&model)?);
