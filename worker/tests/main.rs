@@ -5,6 +5,7 @@ mod certificates;
 mod components_doc;
 mod daemon;
 mod definitions;
+#[cfg(test)]
 mod digests;
 mod endless;
 mod manual;

@@ -77,7 +77,8 @@ mod worker;
 mod worker_checkout;
 
 pub use program::command_line;
-pub use windlass_operations::{BuiltInFiles, Exit};
+pub use windlass_operations::BuiltInFiles;
+pub(crate) use windlass_operations::Exit;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

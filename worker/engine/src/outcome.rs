@@ -10,7 +10,6 @@ use windlass_model::finding::{Findings, Location};
 use windlass_model::ids::NodeName;
 
 use crate::plan::Skipped;
-pub use windlass_model::reason::KEPT_FOR_MEMBERS;
 use windlass_model::reason::{NotYet, RollbackReason, StuckReason};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

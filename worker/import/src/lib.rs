@@ -10,5 +10,5 @@ mod zone;
 pub use draft::ImportDraft;
 pub use haproxy::import_haproxy;
 pub use notes::{ImportNote, ImportNoteKind, listing};
-pub use sources::{ImportError, ImportSources, MAX_INPUT_BYTES};
+pub use sources::{ImportSources, MAX_INPUT_BYTES};
 pub use zone::{ZoneComparison, compare_zones, import_zone};

@@ -89,7 +89,7 @@ impl Checkout {
     }
 
     /// For another thread.
-    pub fn shared_console(&self) -> Arc<dyn Console> {
+    pub(crate) fn shared_console(&self) -> Arc<dyn Console> {
         Arc::clone(&self.console)
     }
 
@@ -208,7 +208,7 @@ impl Checkout {
         usable.map_err(|why| format!("the SSH key for the nodes cannot be used: {why}"))
     }
 
-    pub fn ssh_identity(&self) -> Option<&Path> {
+    pub(crate) fn ssh_identity(&self) -> Option<&Path> {
         self.paths.identity.as_deref()
     }
 

@@ -8,16 +8,16 @@ use parking_lot::Mutex;
 
 /// Token → answer. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct Http01Tokens(Arc<Mutex<BTreeMap<String, String>>>);
+pub(crate) struct Http01Tokens(Arc<Mutex<BTreeMap<String, String>>>);
 
 impl Http01Tokens {
-    pub fn key_authorization(&self, token: &str) -> Option<String> {
+    pub(crate) fn key_authorization(&self, token: &str) -> Option<String> {
         self.0.lock().get(token).cloned()
     }
 
     /// Serves these answers until the returned guard is dropped.
     #[must_use]
-    pub fn give(&self, answers: impl IntoIterator<Item = (String, String)>) -> TokenGuard {
+    pub(crate) fn give(&self, answers: impl IntoIterator<Item = (String, String)>) -> TokenGuard {
         let answers: Vec<(String, String)> = answers.into_iter().collect();
         let tokens = answers.iter().map(|(token, _)| token.clone()).collect();
         self.0.lock().extend(answers);
@@ -30,7 +30,7 @@ impl Http01Tokens {
 
 /// Answers that are served while this lives.
 #[derive(Debug)]
-pub struct TokenGuard {
+pub(crate) struct TokenGuard {
     all: Http01Tokens,
     tokens: Vec<String>,
 }

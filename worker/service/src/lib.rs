@@ -13,7 +13,7 @@ pub mod config;
 pub mod daemon;
 pub mod deploy;
 pub mod health;
-pub mod http01_tokens;
+mod http01_tokens;
 pub mod inbound;
 pub mod json_output;
 pub mod members;

@@ -21,7 +21,7 @@ pub mod stale_locks;
 pub mod stored_sources;
 pub mod transport;
 mod transport_error;
-pub mod tree;
+pub(crate) mod tree;
 
 pub use program::require_program;
 

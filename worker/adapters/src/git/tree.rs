@@ -15,7 +15,7 @@ use windlass_model::snapshot::{
 const SYMLINK: i32 = 0o120_000;
 
 /// Reads every file of a commit below `folder`, or all files if `folder` is empty.
-pub fn snapshot_of(
+pub(crate) fn snapshot_of(
     repository: &Repository,
     commit: &Commit<'_>,
     folder: &str,

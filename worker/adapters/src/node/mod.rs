@@ -30,7 +30,7 @@ use std::time::Duration;
 
 pub use agent::Nodes;
 pub use finding::finding;
-pub use ssh_config::{JumpNode, SshLogin, SshTarget};
+pub use ssh_config::{SshLogin, SshTarget};
 pub use task::{StartedTask, TaskCall};
 
 /// How long the worker waits for a connection. Commands, for which a person waits, use the shorter

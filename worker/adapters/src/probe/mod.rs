@@ -22,7 +22,7 @@ use windlass_model::gate::{Gate, ProbeResult};
 
 use crate::ports::Prober;
 pub use site_health::{own_site_health, site_answers, site_health};
-pub use tls::ServedCertificate;
+pub(crate) use tls::ServedCertificate;
 use trust::Trust;
 
 /// The longest time for one attempt; the roll repeats it until the gate's deadline.

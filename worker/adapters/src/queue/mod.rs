@@ -9,14 +9,13 @@ mod backend;
 pub mod consumer;
 pub mod embedded;
 mod embedded_sql;
-pub mod event;
+pub(crate) mod event;
 pub mod job_pool;
-pub mod port;
-pub mod replication_event;
+pub(crate) mod port;
+pub(crate) mod replication_event;
 
-pub use admin::{
-    BulkResult, Content, QueueEntry, QueueState, RejectedEvent, Selection, Unreadable,
-};
+pub(crate) use admin::RejectedEvent;
+pub use admin::{BulkResult, Content, QueueEntry, QueueState, Selection, Unreadable};
 pub use backend::QueueBackend;
 pub use event::{
     CertificateDue, CertificatesIssued, Event, EventKind, Lane, OperatorRequest,

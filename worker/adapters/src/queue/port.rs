@@ -82,7 +82,7 @@ impl Figures {
 const MAX_DELAY: Duration = Duration::from_secs(300);
 
 /// How long to wait after the given attempt failed: 5 s, doubling, at most five minutes.
-pub fn delay_after(attempt: u32) -> Duration {
+pub(crate) fn delay_after(attempt: u32) -> Duration {
     backoff::doubled(Duration::from_secs(5), attempt.saturating_sub(1), MAX_DELAY)
 }
 

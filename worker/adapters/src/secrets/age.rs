@@ -35,7 +35,7 @@ pub fn open(armored: &[u8], identities: &[PathBuf]) -> Result<SecretText, AgeErr
 }
 
 /// The plain text as it was encrypted, whatever its length.
-pub fn open_whole(armored: &[u8], identities: &[PathBuf]) -> Result<SecretText, AgeError> {
+pub(crate) fn open_whole(armored: &[u8], identities: &[PathBuf]) -> Result<SecretText, AgeError> {
     let plain = run(
         std::iter::once(OsStr::new("--decrypt")).chain(identity_flags(identities)),
         armored,
@@ -45,7 +45,10 @@ pub fn open_whole(armored: &[u8], identities: &[PathBuf]) -> Result<SecretText, 
 }
 
 /// Armored, to our own identities: each of them can decrypt it.
-pub fn seal_for_us(secret: &SecretText, identities: &[PathBuf]) -> Result<Vec<u8>, AgeError> {
+pub(crate) fn seal_for_us(
+    secret: &SecretText,
+    identities: &[PathBuf],
+) -> Result<Vec<u8>, AgeError> {
     let flags = [OsStr::new("--encrypt"), OsStr::new("--armor")];
     run(
         flags.into_iter().chain(identity_flags(identities)),

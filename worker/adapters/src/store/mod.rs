@@ -7,7 +7,7 @@ pub mod accepted;
 pub mod clusters;
 pub mod counters;
 mod error;
-pub mod handle;
+pub(crate) mod handle;
 pub mod holds;
 pub mod latest_roll;
 pub mod notifications;

@@ -167,7 +167,7 @@ impl Store {
     }
 
     /// Sends the newest rows again, because another worker asked for them.
-    pub async fn tell_again(&self) -> Result<(), StoreError> {
+    pub(crate) async fn tell_again(&self) -> Result<(), StoreError> {
         self.call(|connection| {
             let transaction = connection.transaction()?;
             transaction.execute(

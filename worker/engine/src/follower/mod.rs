@@ -14,7 +14,7 @@ mod statuses;
 mod tests;
 
 pub use machine::AppFollower;
-pub use poller::{PolledSource, PollerReport, Pollers, REPORT_INTERVAL};
+pub use poller::{PolledSource, Pollers, REPORT_INTERVAL};
 pub use protocol::{
     CiHold, CiStatus, CiVerdict, FollowAlert, FollowAnswer, FollowEffect, FollowFault,
     FollowFaultKind, FollowSettings, LatestRelease, ReleaseOutcome, ReleaseStage,

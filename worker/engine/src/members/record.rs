@@ -32,7 +32,7 @@ impl<N: Ord + Clone> MembershipRecord<N> {
     /// Before a first founding it says who is to begin, and not yet that there is a cluster: else a
     /// power cut would leave all waiting for data that never was.
     #[must_use]
-    pub fn before_bootstrap(mut self, node: &N) -> Self {
+    pub(crate) fn before_bootstrap(mut self, node: &N) -> Self {
         if self.members().next().is_none() {
             self.begins = Some(node.clone());
         }
@@ -41,14 +41,14 @@ impl<N: Ord + Clone> MembershipRecord<N> {
 
     /// Who is asked in may take writes before anybody hears of it, so it is waited for from now on.
     #[must_use]
-    pub fn before_join(mut self, node: &N) -> Self {
+    pub(crate) fn before_join(mut self, node: &N) -> Self {
         self.took_part.insert(node.clone());
         self.given_up.insert(node.clone());
         self
     }
 
     #[must_use]
-    pub fn came_in(mut self, node: &N) -> Self {
+    pub(crate) fn came_in(mut self, node: &N) -> Self {
         self.took_part.insert(node.clone());
         self.given_up.remove(node);
         self.begins = None;

@@ -9,7 +9,7 @@ use windlass_render::render::shell_quote;
 use crate::observed::DueMark;
 
 /// With this exit status a `once` says "not yet" (`EX_TEMPFAIL`).
-pub const NOT_YET: i32 = 75;
+pub(crate) const NOT_YET: i32 = 75;
 
 /// Ends a script whose member is not in.
 const NOT_IN: &str = r#"echo "the node is not an active member (state: ${said:-unknown})"; exit 1"#;
@@ -43,7 +43,7 @@ pub fn is_in(component: &ComponentName, members: &Members, node: &NodeName) -> G
 
 /// Ends well once the member is in. Who is silent is on its way; who says for `settle` seconds that it
 /// is not in, is not.
-pub fn comes_in(component: &ComponentName, members: &Members) -> Command {
+pub(crate) fn comes_in(component: &ComponentName, members: &Members) -> Command {
     let wait = format!(
         "since=$(date +%s)
 while :; do

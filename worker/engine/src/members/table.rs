@@ -89,7 +89,7 @@ impl<N: Ord + Clone> Table<N> {
         self.answers.get(node)?.as_ref()
     }
 
-    pub fn saying(&self, word: AnswerWord) -> impl Iterator<Item = &N> {
+    pub(crate) fn saying(&self, word: AnswerWord) -> impl Iterator<Item = &N> {
         let all = self.answers.keys();
         all.filter(move |node| self.word(node) == Some(word))
     }

@@ -62,7 +62,6 @@ mod tests;
 mod turn_tests;
 
 pub use changes::BY_HAND;
-pub use held_addresses::ExpectedAddress;
 pub use input::{Adopt, Input, RollbackCount, base_commit};
 pub use instance_checks::InstanceChecks;
 pub use instance_probe::InstanceBatch;

@@ -9,6 +9,6 @@ mod observation;
 pub(crate) mod on_node;
 pub mod verdict;
 
-pub use dns::{AnswerRecord, DnsAnswer, DnsMismatch};
+pub use dns::{AnswerRecord, DnsAnswer};
 pub use error::ProbeError;
 pub use observation::{OpenPort, ResponseHead, VerifiedCertificate};

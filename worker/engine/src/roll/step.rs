@@ -126,7 +126,7 @@ impl RollStep {
 
 /// For how long the rollback timer is armed once the node was reached over a new connection: as
 /// long as the rest of its turn may take.
-pub fn extend_seconds(turn: &Turn, timing: &Timing) -> u32 {
+pub(crate) fn extend_seconds(turn: &Turn, timing: &Timing) -> u32 {
     let gates = turn.gates.iter();
     let hold = gates.clone().map(|gate| gate.hold).max().unwrap_or(0);
     let deadline = gates.filter_map(|gate| gate.deadline).max().unwrap_or(0);

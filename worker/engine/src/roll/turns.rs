@@ -70,7 +70,7 @@ impl TurnMessage {
 
 impl RollState {
     /// Whether another worker can continue from here without asking the nodes.
-    pub fn is_at_rest(&self, plan: &Plan) -> bool {
+    pub(crate) fn is_at_rest(&self, plan: &Plan) -> bool {
         let goes_on = !self.is_going_back() && !self.gives_way(plan);
         if goes_on && self.precheck(plan).is_some() {
             return false;
@@ -118,7 +118,7 @@ impl RollState {
     /// leaves two branches of the roll. If one of them stops for a newer commit, its messages have
     /// higher numbers: those of the other are dropped once it has the nodes, and lead to no other
     /// outcome.
-    pub fn turn_after(&self, plan: &Plan, turn: u32) -> u32 {
+    pub(crate) fn turn_after(&self, plan: &Plan, turn: u32) -> u32 {
         let next = turn.saturating_add(1);
         if self.gives_way(plan) && next < GIVING_WAY {
             next.saturating_add(GIVING_WAY)

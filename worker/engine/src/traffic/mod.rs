@@ -20,15 +20,14 @@ mod tests;
 mod verdict;
 mod watch;
 
-pub use counter::{CountQuery, CountedRow, EdgeCount};
+pub use counter::{CountQuery, EdgeCount};
 pub use gaps::{CountGap, CountGaps};
 pub use gate::{is_return, lineage};
 pub use loss::CountLoss;
-pub use rise::Rise;
 pub use route::{RequestRoute, RouteScope};
 pub use slots::{Resolution, TrafficSlot, next_page};
 pub use soak::{SoakReading, SoakStep, Suspicion, TrafficSoak, TurnNodes};
-pub use sums::{DURATION_BOUNDS, RequestSums, RouteSums, SiteTraffic};
+pub use sums::{DURATION_BOUNDS, RequestSums, SiteTraffic};
 pub use tally::Tally;
 pub use verdict::FailingRoute;
 pub use watch::{

@@ -154,7 +154,7 @@ impl SiteTraffic {
         self.0.iter()
     }
 
-    pub fn add_route(&mut self, route: &RequestRoute, sums: &RouteSums) {
+    pub(crate) fn add_route(&mut self, route: &RequestRoute, sums: &RouteSums) {
         self.0.entry(route.clone()).or_default().add(sums);
     }
 

@@ -116,7 +116,7 @@ impl DesiredCertificate {
 }
 
 /// The key's kind as definitions write it.
-pub fn key_word(key: KeyType) -> &'static str {
+pub(crate) fn key_word(key: KeyType) -> &'static str {
     match key {
         KeyType::EcdsaP256 => "ecdsa-p256",
         KeyType::EcdsaP384 => "ecdsa-p384",

@@ -191,7 +191,7 @@ fn spread_by(name: &Label, serial: &str) -> String {
 /// When a certificate is renewed for its age: with a third of its lifetime left (30 of 90 days, 15
 /// of 45), or with half of a lifetime below ten days. That leaves three days to fix what blocks the
 /// renewal of a 6-day certificate.
-pub fn ageing(name: &str, lifetime: Lifetime) -> Timestamp {
+pub(crate) fn ageing(name: &str, lifetime: Lifetime) -> Timestamp {
     let length = lifetime.length();
     let short = length < SignedDuration::from_hours(10 * 24);
     let used = if short { length / 2 } else { length / 3 * 2 };

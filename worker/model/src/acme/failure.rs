@@ -149,7 +149,7 @@ impl OrderFailure {
 
 /// When an authority may be contacted again. `failures` are those since the last success, oldest
 /// first; `ends` is when the certificate in use expires.
-pub fn again(
+pub(crate) fn again(
     directory: &str,
     failures: &[FailedAttempt],
     ends: Option<Timestamp>,
@@ -190,7 +190,7 @@ fn time_for_authority(since: Timestamp, ends: Option<Timestamp>) -> SignedDurati
 
 /// The authority to use at `now`: the first that has not been failing for long, or if all have, the
 /// one that may be contacted soonest. Also returned is the time from which it may be contacted.
-pub fn choose<'a>(
+pub(crate) fn choose<'a>(
     directories: impl Iterator<Item = &'a str>,
     failures: &[FailedAttempt],
     now: Timestamp,

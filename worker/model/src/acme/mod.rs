@@ -5,7 +5,7 @@
 
 pub mod desired;
 pub mod due;
-pub mod failure;
+pub(crate) mod failure;
 mod issued;
 pub mod order;
 pub mod served;

@@ -210,7 +210,7 @@ pub fn time_left(until: Timestamp, now: Timestamp) -> String {
 /// When to alert about a certificate that is not renewed. Without `days`: when half of the time for
 /// its renewal has passed (with 15 of 90 days left, 7 of 45, 1½ of 6), and at most 30 days before
 /// it expires.
-pub fn alert_from(lifetime: Lifetime, days: Option<u32>) -> Timestamp {
+pub(crate) fn alert_from(lifetime: Lifetime, days: Option<u32>) -> Timestamp {
     let length = lifetime.length();
     let short = length < SignedDuration::from_hours(10 * 24);
     let left = match days {

@@ -15,8 +15,9 @@ pub mod git;
 pub mod nodes;
 pub mod plan;
 
+pub use code::Code;
+pub(crate) use code::Explanation;
 use code::codes;
-pub use code::{Code, Explanation};
 
 /// An explanation as programs read it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]

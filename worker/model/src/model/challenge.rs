@@ -26,7 +26,7 @@ const PREFIX: &str = "_acme-challenge";
 
 /// The name that an authority queries, and the name that has the answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Alias {
+pub(crate) struct Alias {
     pub owner: DomainName,
     pub target: DomainName,
 }
@@ -60,7 +60,7 @@ impl Model {
     }
 
     /// The alias for a name's challenge; `None` if it would be too long for a name.
-    pub fn challenge_alias(&self, name: &CertName) -> Option<Alias> {
+    pub(crate) fn challenge_alias(&self, name: &CertName) -> Option<Alias> {
         let base = name.base();
         let zone = self.dynamic_zone()?;
         Some(Alias {

@@ -15,5 +15,5 @@ pub use forward::*;
 pub use node::*;
 pub use own_vars::OwnVars;
 pub use placement::*;
-pub use redirect::{Redirect, RedirectUrl};
+pub use redirect::Redirect;
 pub use site::*;

@@ -40,7 +40,7 @@ pub fn reach(model: &Model, zones: &Zones<'_>, host: &HostName) -> Routing {
 }
 
 /// Like `reach`, and also returns the zones of the repository that it went through.
-pub fn reach_through(
+pub(crate) fn reach_through(
     model: &Model,
     zones: &Zones<'_>,
     host: &HostName,

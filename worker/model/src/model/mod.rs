@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 mod accepted;
-pub mod acme;
+pub(crate) mod acme;
 mod addresses;
 mod cache;
 pub mod challenge;
@@ -44,12 +44,12 @@ pub mod names;
 mod placement;
 pub mod ports;
 pub mod rdata;
-pub mod recipient;
+pub(crate) mod recipient;
 pub mod record_set;
 mod references;
 pub mod regressions;
 mod renamed;
-pub mod retired;
+pub(crate) mod retired;
 pub mod revocations;
 pub mod scalars;
 pub mod selector;
@@ -62,7 +62,7 @@ mod unread_paths;
 pub mod zone;
 
 pub use accepted::without_accepted;
-pub use acme::{Acme, Authority, Challenge, Eab, KeyType};
+pub use acme::{Authority, Challenge, Eab, KeyType};
 pub use addresses::*;
 pub use cache::ModelCache;
 pub use cluster::{
@@ -84,7 +84,6 @@ pub use load::{Loaded, cluster_name, ignored_inputs, load, load_cached, load_par
 pub use named_secrets::SECRET_KEYS;
 pub use recipient::Recipient;
 pub use renamed::host_keys;
-pub use retired::Retired;
 pub use unread_paths::UnreadPaths;
 pub use zone::{Record, RecordType, Zone};
 

@@ -13,7 +13,7 @@ use crate::yaml::At;
 
 impl Model {
     /// The certificate that a site is served with.
-    pub fn certificate_of(&self, site: &Site) -> Option<(&Label, &Defined<Certificate>)> {
+    pub(crate) fn certificate_of(&self, site: &Site) -> Option<(&Label, &Defined<Certificate>)> {
         let name = site.certificate()?;
         self.certificates.get_key_value(&name.value)
     }

@@ -7,7 +7,7 @@ mod record_type;
 mod secondaries;
 
 pub use record_type::RecordType;
-pub use secondaries::{Secondaries, SecondaryAddress};
+pub use secondaries::Secondaries;
 
 use super::definitions::{OwnVars, Placement};
 use super::names::{DomainName, HostName};

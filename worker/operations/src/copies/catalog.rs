@@ -20,7 +20,7 @@ use super::files::{FolderFiles, without_tests};
 
 pub type ByName = BTreeMap<String, FolderFiles>;
 /// A component's name and files.
-pub type NamedFolder<'a> = (&'a str, &'a FolderFiles);
+pub(crate) type NamedFolder<'a> = (&'a str, &'a FolderFiles);
 
 #[derive(Debug)]
 pub struct ComponentCatalog {
@@ -238,7 +238,7 @@ impl ComponentCatalog {
     }
 
     /// Whether updating one of the two must update the other.
-    pub fn go_together(&self, one: NamedFolder<'_>, other: NamedFolder<'_>) -> bool {
+    pub(crate) fn go_together(&self, one: NamedFolder<'_>, other: NamedFolder<'_>) -> bool {
         let library = &self.index.library;
         let has = |group: &[String], name| group.iter().any(|member| member == name);
         let is_used_by = |name, files| name == library && comes_after(files).contains(library);

@@ -8,7 +8,7 @@ pub mod catalog;
 pub mod files;
 pub mod installed;
 pub mod merge;
-pub mod origin;
+pub(crate) mod origin;
 mod renames;
 pub mod set;
 pub mod update;

@@ -32,7 +32,7 @@ impl CopyOrigin {
 }
 
 /// The file for today's copy of a component. `merged`: what the folder holds, if not that copy.
-pub fn text(
+pub(crate) fn text(
     catalog: &ComponentCatalog,
     name: &str,
     merged: Option<&FolderFiles>,

@@ -32,7 +32,7 @@ pub use crate::backup::offsite_copy::OffsiteCopy;
 use machines::LostMachine;
 pub use options::RebuildOptions;
 pub use repository::clone;
-pub use steps::RollHead;
+pub(crate) use steps::RollHead;
 
 const TASK: &str = "restore-lost";
 

@@ -21,7 +21,7 @@ use crate::remote_worker::StepsLeft;
 const SITE_PATIENCE: Duration = Duration::from_mins(10);
 
 /// Does what `windlass roll --retry --yes` does.
-pub type RollHead<'a> = &'a dyn Fn(StepsLeft) -> LocalBoxFuture<'a, Result<Exit>>;
+pub(crate) type RollHead<'a> = &'a dyn Fn(StepsLeft) -> LocalBoxFuture<'a, Result<Exit>>;
 
 /// Services may still be down afterwards, because they wait for a bootstrap or for data.
 #[tokio::main]

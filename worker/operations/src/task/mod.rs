@@ -29,7 +29,7 @@ use catalog::{NodeTask, TaskCatalog};
 pub(super) use chain::TaskChain;
 use input::ReplayedInput;
 pub use options::TaskOptions;
-pub use planned::RetryRoll;
+pub(crate) use planned::RetryRoll;
 pub(super) use runner::cancel_on_signals;
 pub use stream::run_located;
 pub(super) use stream::{TaskStream, candidates};

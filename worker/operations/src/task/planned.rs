@@ -28,7 +28,7 @@ const LONGEST_ROLL: Duration = Duration::from_secs(20 * 60);
 const ROLL_POLL: Duration = Duration::from_secs(3);
 
 /// Repeats the cluster's last roll, and blocks until it has ended.
-pub type RetryRoll<'a> = &'a dyn Fn(&ClusterName) -> Result<ExitCode>;
+pub(crate) type RetryRoll<'a> = &'a dyn Fn(&ClusterName) -> Result<ExitCode>;
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]

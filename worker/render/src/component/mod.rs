@@ -2,16 +2,16 @@
 //! components, so everything in them is checked when they are loaded, with a finding for each
 //! mistake.
 
-pub mod actions;
-pub mod definition_vars;
+pub(crate) mod actions;
+pub(crate) mod definition_vars;
 mod folder;
 pub mod format;
 mod gate_templates;
 mod load;
-pub mod members;
-pub mod offers;
+pub(crate) mod members;
+pub(crate) mod offers;
 mod order;
-pub mod placed_value;
+pub(crate) mod placed_value;
 pub mod secret_entry;
 pub(crate) mod secret_sources;
 mod source_folders;

@@ -83,7 +83,7 @@ pub struct SecretRenewal {
 
 impl SecretEntry {
     /// Its name in `secrets/` and `keys/`, as this node has it: `mesh.vps1` or `gossip`.
-    pub fn stored_name(&self, node: &NodeName) -> String {
+    pub(crate) fn stored_name(&self, node: &NodeName) -> String {
         match self.each {
             Some(SecretHolder::Node) => format!("{}.{node}", self.name),
             None => self.name.value.clone(),

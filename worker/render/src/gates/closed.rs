@@ -10,7 +10,7 @@ use super::kind::{GateKind, ResolvedProbe};
 use super::node::GateNode;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ClosedGate {
+pub(crate) struct ClosedGate {
     pub tcp: At<Port>,
     pub on: Option<At<Label>>,
 }

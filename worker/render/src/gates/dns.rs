@@ -15,7 +15,7 @@ use super::kind::{GateKind, ResolvedProbe};
 use super::node::GateNode;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DnsGate {
+pub(crate) struct DnsGate {
     pub zone: Option<At<String>>,
     pub expect: Option<ZoneExpect>,
     pub name: Option<At<String>>,
@@ -28,7 +28,7 @@ pub struct DnsGate {
 /// What is required of the zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum ZoneExpect {
+pub(crate) enum ZoneExpect {
     /// A secondary has at least the primary's serial, and the primary is authoritative.
     Serial,
     /// The answer is authoritative.

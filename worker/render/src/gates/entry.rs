@@ -18,7 +18,7 @@ const ONE_KIND: &str =
 
 /// `WrittenGate` documents the keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct GateEntry {
+pub(crate) struct GateEntry {
     pub http: Option<HttpGate>,
     pub tls: Option<TlsGate>,
     pub tcp: Option<TcpGate>,

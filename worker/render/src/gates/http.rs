@@ -14,7 +14,7 @@ use super::site_probes::SiteProbes;
 use super::url;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HttpGate {
+pub(crate) struct HttpGate {
     pub site: Option<At<String>>,
     pub url: Option<At<String>>,
     pub status: Option<Vec<u16>>,
@@ -27,7 +27,7 @@ pub struct HttpGate {
 /// Who probes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum From {
+pub(crate) enum From {
     /// The worker, from outside.
     #[default]
     Worker,

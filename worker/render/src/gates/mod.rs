@@ -16,7 +16,7 @@ pub mod url;
 mod watch;
 mod written;
 
-pub use entry::GateEntry;
+pub(crate) use entry::GateEntry;
 pub(crate) use kind::ResolvedProbe;
 pub(crate) use node::{GateNode, Rendering};
 pub(crate) use watch::WatchEntry;

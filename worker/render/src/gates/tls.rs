@@ -10,7 +10,7 @@ use super::kind::{GateKind, ResolvedProbe};
 use super::node::GateNode;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TlsGate {
+pub(crate) struct TlsGate {
     pub certificate: At<String>,
     pub port: At<Port>,
     pub days_left: Option<u32>,

@@ -36,7 +36,7 @@ pub struct HealthFacts {
 }
 
 impl HealthFacts {
-    pub fn vitals_of(&self, node: &NodeName) -> Option<&NodeVitals> {
+    pub(crate) fn vitals_of(&self, node: &NodeName) -> Option<&NodeVitals> {
         self.vitals.get(node)?.as_ref().ok()
     }
 

@@ -30,7 +30,7 @@ pub struct GridCell {
 }
 
 /// By node. A node that the row does not apply to is left out.
-pub type GridRow = BTreeMap<NodeName, GridCell>;
+pub(crate) type GridRow = BTreeMap<NodeName, GridCell>;
 
 /// Rows by name.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]

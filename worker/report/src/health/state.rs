@@ -23,7 +23,7 @@ pub(super) fn state_of(result: Option<&ProbeResult>) -> HealthState {
 }
 
 impl HealthState {
-    pub fn is_failing(self) -> bool {
+    pub(crate) fn is_failing(self) -> bool {
         self < Self::Unknown
     }
 

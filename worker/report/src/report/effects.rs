@@ -47,7 +47,7 @@ pub fn describe(changes: &[PublicChange], tense: Tense) -> Option<Text> {
 }
 
 /// Whether visitors, senders or clients lose something.
-pub fn takes_away(changes: &[PublicChange]) -> bool {
+pub(crate) fn takes_away(changes: &[PublicChange]) -> bool {
     let facts = facts(changes);
     facts
         .first()

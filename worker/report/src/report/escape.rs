@@ -1,7 +1,7 @@
 //! Escapes hidden characters wherever text of a repository is shown. Control characters move a
 //! terminal's cursor; others reverse the direction of a line, or are invisible.
 
-pub fn is_hidden(c: char) -> bool {
+pub(crate) fn is_hidden(c: char) -> bool {
     c.is_control()
         || matches!(c,
             '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}'

@@ -130,7 +130,7 @@ fn of_gate(name: &str, seen: &str, on: &str) -> Text {
 
 /// What an address answered: "503", "302 Found to https://www.example.org/". `None` where it did not
 /// answer, or the gate asks for something else.
-pub fn http_answer<'s>(gate: &str, seen: &'s str) -> Option<&'s str> {
+pub(crate) fn http_answer<'s>(gate: &str, seen: &'s str) -> Option<&'s str> {
     let (status, rest) = seen.split_once(' ').unwrap_or((seen, ""));
     let is_status = status.len() == 3 && status.bytes().all(|byte| byte.is_ascii_digit());
     if !is_address(gate) || !is_status {

@@ -70,7 +70,7 @@ pub async fn revoke(
 }
 
 /// Replaces the key of the account at an authority.
-pub async fn roll_account_key(
+pub(crate) async fn roll_account_key(
     journal: &OrderJournal,
     authority: &Authority,
     directory: &str,

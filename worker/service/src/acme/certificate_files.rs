@@ -106,7 +106,11 @@ impl CertificateFiles {
     }
 
     /// As `put`, with both in one text that was checked before. Returns the file's path.
-    pub fn put_whole(&self, certificate: &Label, pem: &SecretText) -> Result<PathBuf, String> {
+    pub(crate) fn put_whole(
+        &self,
+        certificate: &Label,
+        pem: &SecretText,
+    ) -> Result<PathBuf, String> {
         let file = self.file(certificate);
         self.write(&file, pem)?;
         Ok(file)
@@ -114,7 +118,7 @@ impl CertificateFiles {
 
     /// As `put_whole`, unless the stored certificate was issued later. Returns whether it was
     /// replaced.
-    pub fn put_newer(&self, certificate: &Label, pem: &SecretText) -> Result<bool, String> {
+    pub(crate) fn put_newer(&self, certificate: &Label, pem: &SecretText) -> Result<bool, String> {
         let new = LeafCertificate::read(pem.reveal())?;
         let here = self.leaf(certificate).ok().flatten();
         if here.is_some_and(|here| here.der == new.der || here.lifetime.from > new.lifetime.from) {
@@ -166,7 +170,7 @@ impl CertificateFiles {
     }
 
     /// Removes the certificate if it has expired. Returns whether none is left.
-    pub fn remove_expired(&self, certificate: &Label) -> Result<bool, String> {
+    pub(crate) fn remove_expired(&self, certificate: &Label) -> Result<bool, String> {
         let Some(leaf) = self.leaf(certificate)? else {
             return Ok(true);
         };

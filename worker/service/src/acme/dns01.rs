@@ -26,7 +26,7 @@ const CACHED: Duration = Duration::from_secs(2);
 
 /// Writes the records and checks that they are served.
 #[derive(Debug, Clone)]
-pub struct Dns01Records {
+pub(crate) struct Dns01Records {
     /// How long secondaries may take to fetch a change from the primary.
     patience: Duration,
     resolver: Resolver,
@@ -34,7 +34,7 @@ pub struct Dns01Records {
 }
 
 impl Dns01Records {
-    pub fn new(resolver: Resolver) -> Self {
+    pub(crate) fn new(resolver: Resolver) -> Self {
         Self {
             patience: Duration::from_secs(60),
             resolver,

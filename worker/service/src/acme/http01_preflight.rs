@@ -41,7 +41,7 @@ const BEHIND_CLOUDFLARE: &str = "at Cloudflare, turn off \"Always Use HTTPS\" an
 
 /// Fetches a token through each address of a name.
 #[derive(Debug, Clone)]
-pub struct Http01Preflight {
+pub(crate) struct Http01Preflight {
     /// 80, except in tests.
     port: u16,
     resolver: Resolver,
@@ -78,7 +78,7 @@ enum What {
 }
 
 impl Http01Preflight {
-    pub fn new(resolver: Resolver) -> Self {
+    pub(crate) fn new(resolver: Resolver) -> Self {
         Self { port: 80, resolver }
     }
 

@@ -192,7 +192,7 @@ impl OrderJournal {
     }
 
     /// Stores the commit that a roll of any worker ended with.
-    pub async fn roll_ended(&self, commit: &str, at: Timestamp) -> Result<(), StoreError> {
+    pub(crate) async fn roll_ended(&self, commit: &str, at: Timestamp) -> Result<(), StoreError> {
         if self.rolled().await?.is_some_and(|(_, known)| known >= at) {
             return Ok(());
         }
@@ -220,7 +220,7 @@ impl OrderJournal {
     }
 
     /// Shares a certificate's file that a command changed. Requires the order lock.
-    pub async fn publish_change(&self, certificate: &Label) -> Result<(), StoreError> {
+    pub(crate) async fn publish_change(&self, certificate: &Label) -> Result<(), StoreError> {
         self.share(&Key::Certificate(certificate.clone())).await
     }
 }

@@ -39,20 +39,21 @@ mod roots;
 mod shared_orders;
 mod transport;
 
-pub use admin::{Reason, revoke, roll_account_key};
+pub(crate) use admin::roll_account_key;
+pub use admin::{Reason, revoke};
 pub use caa_monitor::CaaMonitor;
-pub use certificate_files::CertificateFiles;
-pub use credentials::AcmeCredentials;
-pub use dns01::Dns01Records;
-pub use http01_preflight::Http01Preflight;
-pub use order_journal::{OpenOrder, OrderJournal};
-pub use order_runner::{OrderResult, OrderRunner, PublishError, PublishIssued};
-pub use renewal_info::{NoRenewalInfo, RenewalInfo};
-pub use renewal_request::RenewalRequest;
+pub(crate) use certificate_files::CertificateFiles;
+pub(crate) use credentials::AcmeCredentials;
+pub(crate) use dns01::Dns01Records;
+pub(crate) use http01_preflight::Http01Preflight;
+pub(crate) use order_journal::OrderJournal;
+pub(crate) use order_runner::{OrderResult, OrderRunner, PublishIssued};
+pub(crate) use renewal_info::{NoRenewalInfo, RenewalInfo};
+pub(crate) use renewal_request::RenewalRequest;
 pub use resolver::{DnsLookup, Resolver};
-pub use roots::named as named_roots;
-pub use shared_orders::{OrderLock, SharedOrders};
-pub use windlass_adapters::secrets::x509::LeafCertificate;
+pub(crate) use roots::named as named_roots;
+pub(crate) use shared_orders::{OrderLock, SharedOrders};
+pub(crate) use windlass_adapters::secrets::x509::LeafCertificate;
 
 #[cfg(test)]
 pub(crate) mod tests;

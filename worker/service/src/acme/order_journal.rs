@@ -92,7 +92,7 @@ impl OrderJournal {
         self.opened(found.await?).await
     }
 
-    pub async fn keep_credentials(
+    pub(crate) async fn keep_credentials(
         &self,
         directory: &str,
         credentials: &SecretText,
@@ -110,7 +110,7 @@ impl OrderJournal {
     }
 
     /// Deletes an account that its authority does not know.
-    pub async fn forget_account(&self, directory: &str) -> Result<(), StoreError> {
+    pub(crate) async fn forget_account(&self, directory: &str) -> Result<(), StoreError> {
         let key = (self.cluster.to_string(), directory.to_owned());
         let delete = "DELETE FROM acme_account WHERE cluster = ?1 AND directory = ?2";
         self.store
@@ -184,7 +184,7 @@ impl OrderJournal {
     }
 
     /// The orders whose certificates are stored and not announced.
-    pub async fn unannounced(&self) -> Result<Vec<OpenOrder>, StoreError> {
+    pub(crate) async fn unannounced(&self) -> Result<Vec<OpenOrder>, StoreError> {
         let cluster = self.cluster.to_string();
         let select =
             "SELECT certificate FROM acme_order WHERE cluster = ?1 AND over = 0 ORDER BY id";

@@ -35,7 +35,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Publishes new certificates, with chain and key, to the worker that rolls. An id that is
 /// published again has no effect.
-pub trait PublishIssued: Send + Sync {
+pub(crate) trait PublishIssued: Send + Sync {
     fn announce(
         &self,
         id: &str,
@@ -45,7 +45,7 @@ pub trait PublishIssued: Send + Sync {
 
 /// How a run of an order ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum OrderResult {
+pub(crate) enum OrderResult {
     /// There is a new certificate, still to be announced.
     Issued(Issued),
     /// The rehearsal succeeded; the real order comes next.
@@ -56,7 +56,7 @@ pub enum OrderResult {
 
 /// New certificates were not announced. The next attempt announces them.
 #[derive(Debug, thiserror::Error)]
-pub enum PublishError {
+pub(crate) enum PublishError {
     #[error("cannot announce new certificates: {0}")]
     Queue(String),
     #[error(transparent)]
@@ -65,7 +65,7 @@ pub enum PublishError {
 
 /// Runs the orders of one cluster.
 #[derive(Debug, Clone)]
-pub struct OrderRunner<A> {
+pub(crate) struct OrderRunner<A> {
     pub journal: OrderJournal,
     pub files: CertificateFiles,
     pub http01_tokens: Http01Tokens,
@@ -76,7 +76,7 @@ pub struct OrderRunner<A> {
 
 impl<A: PublishIssued> OrderRunner<A> {
     /// Resumes the certificate's active order, or begins the one that is due, and carries it out.
-    pub async fn run(
+    pub(crate) async fn run(
         &self,
         wanted: &DesiredCertificate,
         due: &Due,
@@ -121,7 +121,10 @@ impl<A: PublishIssued> OrderRunner<A> {
 
     /// Completes an order whose worker died after it stored the file and before it stored the
     /// entry. The file alone makes nothing due, so the certificate would never be announced.
-    pub async fn prune_and_adopt(&self, wanted: &DesiredCertificate) -> Result<(), StoreError> {
+    pub(crate) async fn prune_and_adopt(
+        &self,
+        wanted: &DesiredCertificate,
+    ) -> Result<(), StoreError> {
         let Some(mut open) = self.journal.open(&wanted.name).await? else {
             return Ok(());
         };
@@ -152,7 +155,7 @@ impl<A: PublishIssued> OrderRunner<A> {
 
     /// Announces all certificates that are stored and not announced, in one event, so that they are
     /// rolled together.
-    pub async fn announce(&self) -> Result<(), PublishError> {
+    pub(crate) async fn announce(&self) -> Result<(), PublishError> {
         let mut orders = self.journal.unannounced().await?;
         for orders in orders.chunks_mut(MAX_PER_EVENT) {
             let issued = orders.iter().filter_map(|open| {

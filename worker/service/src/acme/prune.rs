@@ -19,7 +19,7 @@ const RETENTION: SignedDuration = SignedDuration::from_hours(30 * 24);
 impl OrderJournal {
     /// Deletes certificates that are not `wanted`, have expired, and had no order for a while.
     /// Requires the order lock.
-    pub async fn forget_all_but(
+    pub(crate) async fn forget_all_but(
         &self,
         wanted: &BTreeSet<Label>,
         files: &CertificateFiles,

@@ -28,7 +28,7 @@ const TRIES: u32 = 6;
 
 /// An authority's suggestion for a certificate, and when to ask again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RenewalInfo {
+pub(crate) struct RenewalInfo {
     pub serial: String,
     /// `None`: the authority has no suggestion, or did not answer.
     pub window: Option<RenewalWindow>,
@@ -48,7 +48,7 @@ fn is_zero(number: &u32) -> bool {
 
 /// Why an authority sent no suggestion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct NoRenewalInfo {
+pub(crate) struct NoRenewalInfo {
     /// The error is temporary: a timeout, or a failure of the authority.
     pub passes: bool,
     /// The error does not depend on the certificate: requests for others would fail too.
@@ -68,7 +68,12 @@ impl NoRenewalInfo {
 
     /// What holds until the next request. A silent authority has not withdrawn its suggestion, so a
     /// certificate that was due stays due.
-    pub fn after(self, serial: &str, before: Option<RenewalInfo>, now: Timestamp) -> RenewalInfo {
+    pub(crate) fn after(
+        self,
+        serial: &str,
+        before: Option<RenewalInfo>,
+        now: Timestamp,
+    ) -> RenewalInfo {
         let before = before.unwrap_or_default();
         let (wait, tries) = match self.passes && before.tries < TRIES {
             true => (
@@ -87,7 +92,10 @@ impl NoRenewalInfo {
 }
 
 impl OrderJournal {
-    pub async fn suggestion(&self, certificate: &Label) -> Result<Option<RenewalInfo>, StoreError> {
+    pub(crate) async fn suggestion(
+        &self,
+        certificate: &Label,
+    ) -> Result<Option<RenewalInfo>, StoreError> {
         let key = (self.cluster.to_string(), certificate.to_string());
         let select =
             "SELECT suggestion FROM acme_certificate WHERE cluster = ?1 AND certificate = ?2";
@@ -99,7 +107,7 @@ impl OrderJournal {
         Ok(found.and_then(|text| serde_json::from_str(&text).ok()))
     }
 
-    pub async fn suggest(
+    pub(crate) async fn suggest(
         &self,
         certificate: &Label,
         suggestion: &RenewalInfo,
@@ -121,7 +129,7 @@ impl OrderJournal {
 
 impl<A: PublishIssued> OrderRunner<A> {
     /// Asks the authority when to renew the certificate.
-    pub async fn suggested(
+    pub(crate) async fn suggested(
         &self,
         authority: &Authority,
         directory: &str,

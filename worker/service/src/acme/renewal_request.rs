@@ -14,7 +14,7 @@ const ASKED_BY: usize = 8;
 
 /// What an operator requested for a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RenewalRequest {
+pub(crate) enum RenewalRequest {
     No = 0,
     /// Renew it.
     Yes = 1,
@@ -24,7 +24,7 @@ pub enum RenewalRequest {
 
 impl OrderJournal {
     /// Stores the request. `No`: it was carried out.
-    pub async fn request_renewal(
+    pub(crate) async fn request_renewal(
         &self,
         certificate: &Label,
         asked: RenewalRequest,
@@ -45,7 +45,7 @@ impl OrderJournal {
 
     /// Stores an event's request. A redelivered event has no effect at any worker: its request is
     /// stored, and may be done by then.
-    pub async fn ask_by(
+    pub(crate) async fn ask_by(
         &self,
         certificate: &Label,
         asked: RenewalRequest,

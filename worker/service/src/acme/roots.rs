@@ -14,7 +14,7 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 use super::certificate_files::CertificateFiles;
 
 /// The `root` of every authority of the cluster, PEM.
-pub fn named(model: &Model, snapshot: &Snapshot) -> String {
+pub(crate) fn named(model: &Model, snapshot: &Snapshot) -> String {
     let authorities = model.cluster.acme.iter().flat_map(|acme| &acme.authorities);
     let files = authorities.filter_map(|own| snapshot.file(own.root.as_ref()?));
     let texts = files.map(|pem| String::from_utf8_lossy(pem).trim().to_owned() + "\n");
@@ -33,7 +33,7 @@ impl CertificateFiles {
 
     /// Replaces the roots that gates trust. An authority's earlier root stays while a stored
     /// certificate ends in it.
-    pub fn keep_roots(&self, named: &str) -> Result<(), String> {
+    pub(crate) fn keep_roots(&self, named: &str) -> Result<(), String> {
         let before = self.roots();
         let mut roots = named.to_owned();
         let issuers = self.issuers();

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use windlass_model::acme::served::{Served, ServedStatus};
 use windlass_model::finding::Findings;
 
-use super::{CertificateSource, CertificateView, InUse};
+use super::view::{CertificateSource, CertificateView, InUse};
 
 /// One of which nothing is known but its definition.
 pub(crate) fn defined(name: &str, origin: CertificateSource) -> CertificateView {

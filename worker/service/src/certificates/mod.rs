@@ -4,23 +4,22 @@
 
 #[cfg(test)]
 pub(crate) mod fixture;
-pub mod issued_event;
+pub(crate) mod issued_event;
 mod manager;
-pub mod monitor;
+pub(crate) mod monitor;
 mod operations;
 mod probe;
 mod renewal_reply;
-pub mod renewer;
+pub(crate) mod renewer;
 mod revoke;
-pub mod scheduler;
+pub(crate) mod scheduler;
 mod status_cache;
 pub(crate) mod text;
-mod view;
+pub(crate) mod view;
 
 pub use manager::{CertificateManager, DesiredCertificates, issued, rolled};
-pub use operations::{Imported, OperationError};
-pub use probe::{NodeCertificates, judged, probe_endpoints, seen_from_outside};
-pub use renewal_reply::PutOff;
-pub use status_cache::{CertificateStatus, StatusCache};
+pub use operations::OperationError;
+pub use probe::{judged, probe_endpoints, seen_from_outside};
+pub(crate) use status_cache::{CertificateStatus, StatusCache};
 pub use text::{summary, table, whole};
-pub use view::{CertificateSource, CertificateView, DueView, InUse};
+pub use view::CertificateView;

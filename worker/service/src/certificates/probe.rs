@@ -24,7 +24,8 @@ use super::view::{CertificateView, of_model};
 const AT_ONCE: usize = 16;
 
 /// What each endpoint served, by certificate.
-pub type NodeCertificates = BTreeMap<Label, Vec<(TlsEndpoint, Result<SeenCertificate, String>)>>;
+pub(super) type NodeCertificates =
+    BTreeMap<Label, Vec<(TlsEndpoint, Result<SeenCertificate, String>)>>;
 
 pub async fn probe_endpoints(prober: &NetProber, places: Vec<TlsEndpoint>) -> NodeCertificates {
     let permits = Arc::new(Semaphore::new(AT_ONCE));

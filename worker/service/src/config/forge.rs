@@ -71,7 +71,7 @@ impl ForgeConfig {
     }
 
     /// The project's page for people; `None` where `url` leads to the forge only on this machine.
-    pub fn project_page(&self) -> Option<String> {
+    pub(crate) fn project_page(&self) -> Option<String> {
         let address = self.address();
         let host = address.strip_prefix("https://")?.split('/').next()?;
         (!is_near(host)).then(|| format!("{address}/{}", self.project.value))

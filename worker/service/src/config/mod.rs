@@ -6,17 +6,16 @@ mod check;
 mod forge;
 mod notify;
 mod paths;
-mod read;
+pub(crate) mod read;
 mod types;
 mod web_ui;
 
-pub use forge::{ForgeConfig, PreviewsConfig, PreviewsFrom};
+pub(crate) use forge::{ForgeConfig, PreviewsFrom};
+pub(crate) use notify::HeartbeatConfig;
+pub use notify::NotifyConfig;
 pub(crate) use notify::check_notify;
-pub use notify::{HeartbeatConfig, NotifyConfig};
 pub use paths::{CREDENTIALS, SERVICE_CONFIG, SERVICE_CREDENTIALS};
-pub use read::{ConfigError, read};
-pub use types::{
-    AcmeConfig, ApiConfig, BrokerConfig, ClusterConfig, Config, HookConfig, LogConfig, LogFormat,
-    RepositoryConfig, SshConfig,
-};
-pub use web_ui::{ProxyAddress, WebUiConfig};
+pub use read::read;
+pub(crate) use types::{AcmeConfig, HookConfig, LogConfig, LogFormat, RepositoryConfig};
+pub use types::{ClusterConfig, Config};
+pub(crate) use web_ui::WebUiConfig;

@@ -22,7 +22,7 @@ const TURN_PATIENCE: Duration = Duration::from_secs(60);
 
 /// Who continues a roll after each node's turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RollMode {
+pub(crate) enum RollMode {
     /// The worker that began it, also after a crash, from its own journal. For the embedded queue,
     /// which no other worker reads.
     Never,
@@ -31,7 +31,7 @@ pub enum RollMode {
 }
 
 #[derive(Debug)]
-pub struct SharedRolls {
+pub(crate) struct SharedRolls {
     pub mode: RollMode,
     pub active_roll: ActiveRollDetector,
     /// In bytes: the limit of a roll's first message.
@@ -39,7 +39,7 @@ pub struct SharedRolls {
 }
 
 impl SharedRolls {
-    pub fn new(mode: RollMode) -> Self {
+    pub(crate) fn new(mode: RollMode) -> Self {
         Self {
             mode,
             active_roll: ActiveRollDetector::default(),
@@ -82,7 +82,7 @@ pub(super) struct AbandonedRoll {
 
 /// The active roll according to the nodes, and since when it has not moved.
 #[derive(Debug)]
-pub struct ActiveRollDetector {
+pub(crate) struct ActiveRollDetector {
     seen: Mutex<Option<(u64, String, Instant)>>,
     patience: Duration,
     pub(super) connections: RollConnections,

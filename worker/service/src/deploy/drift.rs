@@ -11,7 +11,7 @@ use crate::pipeline::error::EventError;
 
 /// What the comparison showed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DriftStatus {
+pub(crate) enum DriftStatus {
     /// Nothing beyond the latest report. `behind`: a node is still unreachable.
     AsKnown { behind: bool },
     /// There is something to roll or to report.

@@ -10,7 +10,7 @@ use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_adapters::probe::NetProber;
 use windlass_model::model::Model;
 
-pub trait Fleet: Send + Sync + 'static {
+pub(crate) trait Fleet: Send + Sync + 'static {
     type Nodes: NodeWriter + 'static;
     type Prober: Prober + 'static;
 
@@ -20,7 +20,7 @@ pub trait Fleet: Send + Sync + 'static {
 }
 
 /// Over SSH.
-pub struct SshFleet {
+pub(crate) struct SshFleet {
     pub key: Option<PathBuf>,
     pub prober: Arc<NetProber>,
 }

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use crate::roll::RollSignals;
 
 #[derive(Debug, Default)]
-pub struct NewerCommitWatch {
+pub(crate) struct NewerCommitWatch {
     roll: Mutex<Option<State>>,
     woken: Notify,
     seen: Notify,
@@ -25,7 +25,7 @@ struct State {
 
 /// The roll counts as active until this is dropped.
 #[derive(Debug)]
-pub struct ActiveRoll<'a> {
+pub(crate) struct ActiveRoll<'a> {
     watch: &'a NewerCommitWatch,
 }
 
@@ -44,7 +44,7 @@ impl State {
 
 impl NewerCommitWatch {
     /// Registers a roll of this commit.
-    pub fn watch_roll(&self, commit: &str, signals: &RollSignals) -> ActiveRoll<'_> {
+    pub(crate) fn watch_roll(&self, commit: &str, signals: &RollSignals) -> ActiveRoll<'_> {
         *self.roll.lock() = Some(State {
             commit: commit.to_owned(),
             signals: signals.clone(),
@@ -54,12 +54,12 @@ impl NewerCommitWatch {
         ActiveRoll { watch: self }
     }
 
-    pub fn rolling(&self) -> bool {
+    pub(crate) fn rolling(&self) -> bool {
         self.roll.lock().is_some()
     }
 
     /// Records the watched branch's newest commit. `contains`: it contains the roll's commit.
-    pub fn record_head(&self, head: &str, contains: bool) {
+    pub(crate) fn record_head(&self, head: &str, contains: bool) {
         if let Some(roll) = self.roll.lock().as_mut() {
             roll.overtaken = roll.commit != head;
             if roll.overtaken && contains {
@@ -74,7 +74,7 @@ impl NewerCommitWatch {
 
     /// Records whether a gate of the roll has failed for so long that a newer commit should not
     /// wait for it.
-    pub fn stalls(&self, stalls: bool) {
+    pub(crate) fn stalls(&self, stalls: bool) {
         if let Some(roll) = self.roll.lock().as_mut() {
             roll.stalls = stalls;
             roll.judge();
@@ -82,13 +82,13 @@ impl NewerCommitWatch {
     }
 
     /// A webhook arrived that may concern the watched branch.
-    pub fn wake(&self) {
+    pub(crate) fn wake(&self) {
         self.woken.notify_one();
     }
 
     /// Waits until a newer commit was found during a roll. Without a webhook no event in the queue
     /// stands for it, so the caller must publish one.
-    pub async fn seen(&self) {
+    pub(crate) async fn seen(&self) {
         self.seen.notified().await;
     }
 

@@ -30,10 +30,10 @@ use crate::pipeline::error::EventError;
 use crate::roll::{Probes, RollPermit, traffic_gate};
 use crate::traffic::{SEARCHED_REPORTS, SiteVersions, site_history, site_versions};
 
-pub use super::results::EventResult;
+pub(crate) use super::results::EventResult;
 
 /// Everything that one cluster's deployments need.
-pub struct Reconciler<F> {
+pub(crate) struct Reconciler<F> {
     pub cluster: ClusterName,
     pub store: Store,
     pub pipeline: Pipeline,
@@ -49,7 +49,7 @@ pub struct Reconciler<F> {
 }
 
 impl<F: Fleet> Reconciler<F> {
-    pub async fn run(&self, event: &Event) -> Result<EventResult, EventError> {
+    pub(crate) async fn run(&self, event: &Event) -> Result<EventResult, EventError> {
         let permit = self.roller.permit(&self.cluster)?;
         self.resume(&permit).await?;
         let mut result = Box::pin(self.handle(&permit, event)).await?;
@@ -95,7 +95,7 @@ impl<F: Fleet> Reconciler<F> {
     }
 
     /// Resumes an unfinished roll when the worker starts.
-    pub async fn recover(&self) -> Result<(), EventError> {
+    pub(crate) async fn recover(&self) -> Result<(), EventError> {
         let permit = self.roller.permit(&self.cluster)?;
         self.resume(&permit).await?;
         Box::pin(self.releases().current()).await?;
@@ -103,7 +103,7 @@ impl<F: Fleet> Reconciler<F> {
     }
 
     /// Checks whether the nodes match the newest commit. Changes nothing.
-    pub async fn compare(&self) -> Result<DriftStatus, EventError> {
+    pub(crate) async fn compare(&self) -> Result<DriftStatus, EventError> {
         if self.roller.newer_commit.rolling() {
             return Err(EventError::Retry("a roll is in progress".to_owned()));
         }

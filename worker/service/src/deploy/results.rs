@@ -89,7 +89,7 @@ impl ReportDraft {
 
 /// What the event's handler reports and publishes.
 #[derive(Debug, Default)]
-pub struct EventResult {
+pub(crate) struct EventResult {
     /// `None`: there is nothing to report.
     pub report: Option<Report>,
     /// Published together with the event's acknowledgement, so that a crash cannot lose it.

@@ -59,7 +59,7 @@ pub trait MergedPullRequests: Send + Sync {
 }
 
 #[derive(Clone)]
-pub struct ReviewGate {
+pub(crate) struct ReviewGate {
     pub merged_pull_requests: Arc<dyn MergedPullRequests>,
     /// The address at which people reach this worker.
     pub address: Option<String>,

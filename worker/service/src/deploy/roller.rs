@@ -25,7 +25,7 @@ use crate::pipeline::error::EventError;
 use crate::roll::live_status::LiveStatus;
 use crate::roll::{Driver, RollPermit, RollSignals, StoreJournal};
 
-pub struct Roller<F> {
+pub(crate) struct Roller<F> {
     pub fleet: F,
     /// The state directory, which holds the roll permit: one roll per cluster.
     pub state: PathBuf,

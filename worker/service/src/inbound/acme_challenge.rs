@@ -10,7 +10,7 @@ use axum::routing::get;
 use crate::http01_tokens::Http01Tokens;
 
 /// Answers challenges and nothing else.
-pub fn router(challenges: Http01Tokens) -> Router {
+pub(crate) fn router(challenges: Http01Tokens) -> Router {
     Router::new()
         .route("/.well-known/acme-challenge/{token}", get(serve_token))
         .with_state(challenges)

@@ -36,7 +36,7 @@ const MAX_PER_MINUTE: u32 = 240;
 const MOST: u32 = 1000;
 
 #[derive(Debug)]
-pub struct CommandApi {
+pub(crate) struct CommandApi {
     queue: QueueBackend,
     clusters: BTreeSet<ClusterName>,
     /// `None`: all commands are refused.
@@ -49,7 +49,7 @@ pub struct CommandApi {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Wake")]
-pub struct WakeRequest {
+pub(crate) struct WakeRequest {
     cluster: String,
     #[serde(default)]
     why: WakeReason,
@@ -69,7 +69,7 @@ enum WakeReason {
 /// The answer to it.
 #[derive(Debug, Serialize, JsonSchema)]
 #[serde(rename = "Woken")]
-pub struct WakeResult {
+pub(crate) struct WakeResult {
     /// The event's.
     id: String,
 }
@@ -78,7 +78,7 @@ pub struct WakeResult {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Choice")]
-pub struct EventSelection {
+pub(crate) struct EventSelection {
     /// As `GET /api/v1/dead` tells them.
     #[serde(default)]
     ids: Vec<String>,
@@ -108,7 +108,7 @@ async fn check_token(token: &WebhookSecrets, headers: &HeaderMap) -> Result<(), 
 }
 
 impl CommandApi {
-    pub fn new(
+    pub(crate) fn new(
         queue: QueueBackend,
         clusters: BTreeSet<ClusterName>,
         token: Option<WebhookSecrets>,
@@ -122,7 +122,7 @@ impl CommandApi {
         }
     }
 
-    pub fn token(&self) -> Option<&WebhookSecrets> {
+    pub(crate) fn token(&self) -> Option<&WebhookSecrets> {
         self.token.as_ref()
     }
 
@@ -174,7 +174,7 @@ fn bearer(header: &[u8]) -> Option<&[u8]> {
         .then(|| token.trim_ascii())
 }
 
-pub fn router(commands: Arc<CommandApi>) -> Router {
+pub(crate) fn router(commands: Arc<CommandApi>) -> Router {
     Router::new()
         .route("/api/v1/events", post(send))
         .route("/api/v1/dead", get(dead))

@@ -83,7 +83,7 @@ async fn make_room(connections: &mut Vec<OpenConnection>) {
 }
 
 /// Serves until `stop`.
-pub async fn serve(listener: TcpListener, router: Router, stop: CancellationToken) {
+pub(crate) async fn serve(listener: TcpListener, router: Router, stop: CancellationToken) {
     let mut connections = Vec::new();
     let open = GracefulShutdown::new();
     loop {

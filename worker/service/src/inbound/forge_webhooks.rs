@@ -24,7 +24,7 @@ use super::{github, gitlab};
 use crate::announced_pushes::AnnouncedPushes;
 
 /// A push of two thousand commits has megabytes. Polling finds what is larger.
-pub const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
+pub(crate) const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
 const MAX_PER_MINUTE: u32 = 240;
 const MAX_DELIVERY_BYTES: usize = 128;
 

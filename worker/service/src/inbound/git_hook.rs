@@ -17,15 +17,15 @@ use super::rate_limit::Rate;
 use super::signature::{Denied, WebhookSecrets};
 
 /// The body names a few refs; anything larger is not from our hook.
-pub const MAX_BODY_BYTES: usize = 64 * 1024;
+pub(crate) const MAX_BODY_BYTES: usize = 64 * 1024;
 const MAX_PER_MINUTE: u32 = 240;
 const MAX_DELIVERY_BYTES: usize = 128;
 
 /// The branch that each cluster watches.
-pub type WatchedBranches = BTreeMap<ClusterName, String>;
+pub(crate) type WatchedBranches = BTreeMap<ClusterName, String>;
 
 #[derive(Debug)]
-pub struct Hook {
+pub(crate) struct Hook {
     queue: QueueBackend,
     secrets: WebhookSecrets,
     watched: WatchedBranches,
@@ -43,7 +43,11 @@ struct Push {
 }
 
 impl Hook {
-    pub fn new(queue: QueueBackend, secrets: WebhookSecrets, watched: WatchedBranches) -> Self {
+    pub(crate) fn new(
+        queue: QueueBackend,
+        secrets: WebhookSecrets,
+        watched: WatchedBranches,
+    ) -> Self {
         Self {
             queue,
             secrets,
@@ -73,7 +77,7 @@ impl Hook {
     }
 }
 
-pub async fn git(State(hook): State<Arc<Hook>>, request: Request<Body>) -> Reply {
+pub(crate) async fn git(State(hook): State<Arc<Hook>>, request: Request<Body>) -> Reply {
     match hook.receive(request).await {
         Ok(answer) | Err(answer) => answer,
     }

@@ -9,13 +9,13 @@ const WINDOW: Duration = Duration::from_secs(60);
 
 /// At most `limit` in each minute.
 #[derive(Debug)]
-pub struct Rate {
+pub(crate) struct Rate {
     limit: u32,
     window: Mutex<(Instant, u32)>,
 }
 
 impl Rate {
-    pub fn per_minute(limit: u32) -> Self {
+    pub(crate) fn per_minute(limit: u32) -> Self {
         Self {
             limit,
             window: Mutex::new((Instant::now(), 0)),
@@ -23,7 +23,7 @@ impl Rate {
     }
 
     /// Counts a request; `false` if it exceeds the limit.
-    pub fn admit(&self) -> bool {
+    pub(crate) fn admit(&self) -> bool {
         self.admit_at(Instant::now())
     }
 

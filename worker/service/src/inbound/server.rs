@@ -19,7 +19,7 @@ use crate::web::api::{self, Api};
 use crate::web::{certificates, metrics, previews, summary};
 
 /// `proxy` may name who reads the web UI.
-pub fn router(
+pub(crate) fn router(
     proxy: Option<WebUiConfig>,
     api: Arc<Api>,
     commands: Arc<CommandApi>,
@@ -60,7 +60,7 @@ pub fn router(
 }
 
 /// The webhooks of bare repositories and of forges.
-pub struct Hooks {
+pub(crate) struct Hooks {
     pub git: Arc<Hook>,
     pub forges: Arc<forge_webhooks::WebhookContext>,
 }

@@ -66,7 +66,7 @@ impl Memory {
     }
 
     /// A roll may have mended what failed.
-    pub fn forget_failures(&mut self) {
+    pub(crate) fn forget_failures(&mut self) {
         self.components
             .values_mut()
             .for_each(ComponentMemory::forget_failures);

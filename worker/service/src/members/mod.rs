@@ -14,8 +14,9 @@ mod steps;
 
 pub(crate) use calm::Calm;
 pub use execution::write_records;
+pub(crate) use keeper::Round;
 pub(crate) use keeper::membership;
-pub use keeper::{Keeper, Round, Wanted};
+pub use keeper::{Keeper, Wanted};
 pub use listener::Listener;
 pub(crate) use listener::StepHost;
 pub use memory::Memory;

@@ -122,7 +122,7 @@ pub fn secret_paths(snapshot: &Snapshot) -> Vec<String> {
 }
 
 /// Whether anybody learns of an alert: from a target, or from the monitor of a heartbeat that stops.
-pub fn reaches_anybody(config: &NotifyConfig) -> bool {
+pub(crate) fn reaches_anybody(config: &NotifyConfig) -> bool {
     !config.targets.is_empty() || config.heartbeat.iter().any(|own| !own.despite_concerns)
 }
 

@@ -23,7 +23,7 @@ pub mod notification;
 pub(crate) mod notifier;
 mod pacing;
 mod printed;
-pub mod quiet_hours;
+pub(crate) mod quiet_hours;
 pub(crate) mod sender;
 mod server;
 pub(crate) mod silence;

@@ -29,7 +29,7 @@ const LOOK_BACK: u32 = 20;
 const RECENT: SignedDuration = SignedDuration::from_hours(1);
 
 #[derive(Debug, Clone)]
-pub struct KnownCluster {
+pub(crate) struct KnownCluster {
     pub cluster: ClusterName,
     pub now: ZonedDateTime,
     pub record: ClusterRecord,
@@ -116,7 +116,7 @@ impl KnownCluster {
     }
 
     /// The latest report, if its roll was taken back by a person.
-    pub fn taken_back(&self) -> Option<&Report> {
+    pub(crate) fn taken_back(&self) -> Option<&Report> {
         let latest = self.latest.as_ref();
         latest.filter(|own| matches!(own.outcome, Outcome::TakenBack { .. }))
     }
@@ -126,12 +126,12 @@ impl KnownCluster {
         self.rolling.is_some() || self.observation.rollback.is_some()
     }
 
-    pub fn nodes(&self) -> Option<&ObservedNodes> {
+    pub(crate) fn nodes(&self) -> Option<&ObservedNodes> {
         self.observation.nodes.as_deref()
     }
 
     /// The observed nodes, if no roll has ended since their health check began.
-    pub fn fresh_nodes(&self) -> Option<&ObservedNodes> {
+    pub(crate) fn fresh_nodes(&self) -> Option<&ObservedNodes> {
         self.nodes().filter(|own| own.after == self.stored_last)
     }
 
@@ -142,11 +142,11 @@ impl KnownCluster {
     }
 
     /// The address of one of the cluster's views.
-    pub fn path(&self, view: &str) -> String {
+    pub(crate) fn path(&self, view: &str) -> String {
         paths::of_view(self.cluster.as_str(), view)
     }
 
-    pub fn roll_path(&self, report: &Report) -> String {
+    pub(crate) fn roll_path(&self, report: &Report) -> String {
         paths::of_roll(self.cluster.as_str(), report.id)
     }
 
@@ -155,20 +155,20 @@ impl KnownCluster {
     }
 
     /// The pull request's title where the commit merges one.
-    pub fn title<'a>(&'a self, commit: &str, subject: &'a str) -> &'a str {
+    pub(crate) fn title<'a>(&'a self, commit: &str, subject: &'a str) -> &'a str {
         let credit = self.observation.credits.get(commit);
         credit
             .and_then(|own| own.title.as_deref())
             .unwrap_or(subject)
     }
 
-    pub fn author(&self, commit: &str) -> Option<&str> {
+    pub(crate) fn author(&self, commit: &str) -> Option<&str> {
         let author = &self.observation.credits.get(commit)?.author;
         Some(author.as_str()).filter(|author| !author.is_empty())
     }
 
     /// An outcome of this report's commit in the words of the terminal.
-    pub fn told(&self, report: &Report, outcome: &Outcome) -> Message {
+    pub(crate) fn told(&self, report: &Report, outcome: &Outcome) -> Message {
         if report.trigger == ROLLBACK {
             return rollback_message(report, outcome);
         }

@@ -31,7 +31,8 @@ use super::headline::{StateMark, headline};
 use super::known::KnownCluster;
 use super::short_status::{ShortStatus, StatusVerdict};
 use crate::certificates::fixture::{defined, in_use, served_by};
-use crate::certificates::{CertificateSource, CertificateStatus, CertificateView};
+use crate::certificates::view::CertificateSource;
+use crate::certificates::{CertificateStatus, CertificateView};
 use crate::overview::pushed_keys;
 use crate::roll::cluster_observation::{
     ClusterObservation, Lasting, ObservationCache, ObservedFault, ObservedNodes,

@@ -19,7 +19,7 @@ use super::error::EventError;
 use super::prepare::{self, PipelineCache, PreparedCommit, RenderedCommit};
 use super::render_guard::{self, RenderGuard};
 
-pub struct Pipeline {
+pub(crate) struct Pipeline {
     pub source: GitSource,
     pub materials: Directories,
     pub checker: Checker,

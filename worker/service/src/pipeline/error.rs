@@ -49,7 +49,7 @@ impl<E: Into<anyhow::Error>> From<E> for EventError {
 }
 
 /// Turns what an operator must correct at the remote into findings, and returns every other error.
-pub fn of_git(error: GitError) -> Result<Findings, EventError> {
+pub(crate) fn of_git(error: GitError) -> Result<Findings, EventError> {
     let message = error.to_string();
     let finding = match error {
         GitError::NoBranch { .. } => Finding::error(codes::BRANCH_MISSING, message)

@@ -1,9 +1,9 @@
 //! From a commit to a plan: commit → model → releases → checks → plan. Commands, deploys and
 //! previews share these stages, so that all find the same.
 
-pub mod branch;
-pub mod error;
-pub mod ipc;
+pub(crate) mod branch;
+pub(crate) mod error;
+pub(crate) mod ipc;
 pub mod offline_plan;
 pub mod plan;
 pub mod prepare;

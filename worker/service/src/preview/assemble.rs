@@ -47,7 +47,7 @@ pub fn findings(preview: &mut Preview, findings: &Findings, snapshot: &Snapshot)
 }
 
 /// Warns if the roll will wait for acceptance of a warning that the preview has.
-pub fn predict_acceptance(preview: &mut Preview, model: &Model) {
+pub(crate) fn predict_acceptance(preview: &mut Preview, model: &Model) {
     let added = preview.findings.iter().map(|shown| shown.finding.clone());
     let predicted = harm::predicted(model, &added.collect());
     preview

@@ -4,17 +4,17 @@
 
 pub mod added_findings;
 pub mod assemble;
-pub mod baseline;
+pub(crate) mod baseline;
 mod branch_state;
-pub mod load_baseline;
+pub(crate) mod load_baseline;
 pub mod outside;
-pub mod owner_line;
+pub(crate) mod owner_line;
 pub mod read_only_fleet;
 pub mod runner;
 pub mod sandbox_child;
 pub mod sandbox_parent;
-pub mod sandbox_protocol;
+pub(crate) mod sandbox_protocol;
 pub mod setup;
 pub mod slots;
-pub mod stand_ins;
-pub mod unchanged_secrets;
+pub(crate) mod stand_ins;
+pub(crate) mod unchanged_secrets;

@@ -69,7 +69,7 @@ impl<N: NodeReader> NodeReader for ReadOnly<N> {
 }
 
 /// Over SSH.
-pub struct SshReadOnlyFleet {
+pub(crate) struct SshReadOnlyFleet {
     key: Option<PathBuf>,
     last: Mutex<Option<Last>>,
 }
@@ -82,7 +82,7 @@ struct Last {
 }
 
 impl SshReadOnlyFleet {
-    pub fn new(key: Option<PathBuf>) -> Self {
+    pub(crate) fn new(key: Option<PathBuf>) -> Self {
         let last = Mutex::default();
         Self { key, last }
     }

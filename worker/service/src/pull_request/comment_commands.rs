@@ -5,7 +5,7 @@ use windlass_adapters::ports::forge::Comment;
 use windlass_model::ids::ClusterName;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum PullRequestCommand {
+pub(crate) enum PullRequestCommand {
     /// Preview the pull request, whoever its author is; with a commit, only that head.
     Preview(Option<String>),
     /// Do not roll the pull request, merged or not.

@@ -7,7 +7,7 @@ use windlass_model::codes::git as codes;
 use crate::pipeline::error::EventError;
 
 /// Also logs what only an operator can correct.
-pub fn of_forge(error: ForgeError) -> EventError {
+pub(crate) fn of_forge(error: ForgeError) -> EventError {
     let words = error.to_string();
     match error {
         ForgeError::Token(_) => {

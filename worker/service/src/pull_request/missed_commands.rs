@@ -73,7 +73,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
 
     /// Records the comments as read once their events are queued, so that no later poll finds them
     /// again.
-    pub async fn mark_received(
+    pub(crate) async fn mark_received(
         &self,
         number: u64,
         missed: &MissedCommands,

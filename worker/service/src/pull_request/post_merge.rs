@@ -68,7 +68,7 @@ impl<F: ForgeWriter, P: Previewer> PullRequestHandler<F, P> {
 
     /// Sets the outcome as the status of the rolled commit. A commit that was pushed without a
     /// pull request has no other report at the forge.
-    pub async fn tell_commit(&self, report: &Report) -> Result<(), EventError> {
+    pub(crate) async fn tell_commit(&self, report: &Report) -> Result<(), EventError> {
         if !is_full_commit(&report.commit) || report.is_refused_rollback() {
             return Ok(());
         }

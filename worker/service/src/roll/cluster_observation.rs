@@ -119,7 +119,7 @@ pub struct CommitCredit {
 
 impl Lasting {
     /// The faults that are there now, each for as long as it was there before.
-    pub fn carry_on(
+    pub(crate) fn carry_on(
         before: Option<&BTreeMap<ObservedFault, Self>>,
         faults: impl IntoIterator<Item = ObservedFault>,
         now: Timestamp,
@@ -138,7 +138,7 @@ impl Lasting {
         }
     }
 
-    pub fn is_sure(&self) -> bool {
+    pub(crate) fn is_sure(&self) -> bool {
         self.checks >= SURE_AFTER
     }
 }
@@ -209,7 +209,12 @@ impl ObservationCache {
     }
 
     /// After a membership check.
-    pub fn put_standings(&self, cluster: &ClusterName, standings: &[Standing], now: Timestamp) {
+    pub(crate) fn put_standings(
+        &self,
+        cluster: &ClusterName,
+        standings: &[Standing],
+        now: Timestamp,
+    ) {
         self.change(cluster, |observation| {
             let before = observation.members.take().unwrap_or_default();
             let unwell = standings.iter().filter(|own| !own.is_well()).map(|own| {

@@ -32,7 +32,7 @@ pub struct OpenRoll {
 
 /// A roll that has ended without a report.
 #[derive(Debug, Clone)]
-pub struct UnreportedRoll {
+pub(crate) struct UnreportedRoll {
     pub plan: Plan,
     pub outcome: Outcome,
     pub begun: Timestamp,
@@ -79,7 +79,7 @@ impl StoreJournal {
 
     /// The newest roll whose worker died between its end and its report. Storing a report marks the
     /// roll as reported.
-    pub async fn unreported(
+    pub(crate) async fn unreported(
         &self,
         cluster: &ClusterName,
     ) -> Result<Option<UnreportedRoll>, JournalError> {
@@ -102,7 +102,7 @@ impl StoreJournal {
     }
 
     /// Plan and entries of the last roll that began in this time.
-    pub async fn begun_between(
+    pub(crate) async fn begun_between(
         &self,
         cluster: &ClusterName,
         (from, until): (Timestamp, Timestamp),

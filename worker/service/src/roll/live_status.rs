@@ -92,7 +92,7 @@ impl LiveStatus {
     }
 
     /// The gate that a node's turn waits for, in words; `None`: all hold.
-    pub fn awaits(&self, cluster: &ClusterName, node: &NodeName, words: Option<String>) {
+    pub(crate) fn awaits(&self, cluster: &ClusterName, node: &NodeName, words: Option<String>) {
         let awaited = words.map(|words| (node.clone(), words));
         if self
             .trace(cluster)
@@ -112,7 +112,7 @@ impl LiveStatus {
     }
 
     /// Of a roll that this worker was at, and that began in this time.
-    pub fn earlier_trace(
+    pub(crate) fn earlier_trace(
         &self,
         cluster: &ClusterName,
         (from, until): (Timestamp, Timestamp),

@@ -89,7 +89,7 @@ impl RollTrace {
         }
     }
 
-    pub fn of_journal(plan: &Plan, entries: &[JournalEntry]) -> Option<Self> {
+    pub(crate) fn of_journal(plan: &Plan, entries: &[JournalEntry]) -> Option<Self> {
         let mut trace = Self::new(plan, entries.first()?.at);
         entries.iter().for_each(|entry| trace.add(entry));
         Some(trace)

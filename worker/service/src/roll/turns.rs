@@ -46,14 +46,14 @@ pub enum TurnResult {
 /// Keeps a roll's entries for the next message. It writes nothing to disk: a worker that dies
 /// leaves its message unacknowledged, and the nodes report what it did.
 #[derive(Debug)]
-pub struct MessageJournal {
+pub(crate) struct MessageJournal {
     entries: Mutex<Vec<JournalEntry>>,
     room: usize,
 }
 
 impl MessageJournal {
     /// `room` is how many bytes of entries fit into a message.
-    pub fn new(room: usize) -> Self {
+    pub(crate) fn new(room: usize) -> Self {
         let entries = Mutex::default();
         Self { entries, room }
     }
@@ -285,7 +285,7 @@ where
     }
 
     /// Marks on the nodes that the roll has ended.
-    pub async fn release_nodes(&self, plan: &Plan, fence: &Fence) -> Result<(), String> {
+    pub(crate) async fn release_nodes(&self, plan: &Plan, fence: &Fence) -> Result<(), String> {
         self.claim(plan, fence).await.map(drop)
     }
 }

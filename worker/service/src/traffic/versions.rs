@@ -35,7 +35,7 @@ impl SiteVersions {
         self.services().map(|it| it.image.as_str()).collect()
     }
 
-    pub fn in_snapshot(snapshot: &Snapshot, name: &Label) -> Option<Self> {
+    pub(crate) fn in_snapshot(snapshot: &Snapshot, name: &Label) -> Option<Self> {
         Some(Self::of(model::load(snapshot).model.as_deref()?, name))
     }
 

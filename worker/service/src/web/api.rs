@@ -18,14 +18,14 @@ use windlass_report::report::public::{Public, public_reason};
 
 use super::reader::HttpReader;
 use crate::roll::live_status::LiveRoll;
-pub use crate::worker_state::Api;
+pub(crate) use crate::worker_state::Api;
 
 const DEFAULT_LIMIT: u32 = 50;
 const MAX_LIMIT: u32 = 500;
 
 /// One cluster as the API tells it.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct ClusterView {
+pub(crate) struct ClusterView {
     pub name: ClusterName,
     #[serde(flatten)]
     pub record: ClusterRecord,
@@ -75,7 +75,7 @@ struct Problem {
 }
 
 #[derive(Debug, Deserialize)]
-pub struct Listing {
+pub(crate) struct Listing {
     cluster: Option<ClusterName>,
     limit: Option<u32>,
 }
@@ -89,11 +89,11 @@ impl Listing {
 type Shared = State<Arc<Api>>;
 type Asking = Extension<HttpReader>;
 
-pub async fn healthz() -> &'static str {
+pub(crate) async fn healthz() -> &'static str {
     "ok\n"
 }
 
-pub async fn readyz(State(api): Shared) -> (StatusCode, &'static str) {
+pub(crate) async fn readyz(State(api): Shared) -> (StatusCode, &'static str) {
     if !api.ready.load(Ordering::Acquire) {
         return (StatusCode::SERVICE_UNAVAILABLE, "starting\n");
     }
@@ -103,7 +103,7 @@ pub async fn readyz(State(api): Shared) -> (StatusCode, &'static str) {
     }
 }
 
-pub async fn clusters(State(api): Shared, Extension(reader): Asking) -> Response {
+pub(crate) async fn clusters(State(api): Shared, Extension(reader): Asking) -> Response {
     let mut views = Vec::new();
     for name in &api.clusters {
         match view(&api, name).await {
@@ -114,7 +114,7 @@ pub async fn clusters(State(api): Shared, Extension(reader): Asking) -> Response
     Json(reader.sees(views)).into_response()
 }
 
-pub async fn cluster(
+pub(crate) async fn cluster(
     State(api): Shared,
     Extension(reader): Asking,
     Path(name): Path<String>,
@@ -125,7 +125,7 @@ pub async fn cluster(
     }
 }
 
-pub async fn rolls(
+pub(crate) async fn rolls(
     State(api): Shared,
     Extension(reader): Asking,
     Query(listing): Query<Listing>,
@@ -134,11 +134,15 @@ pub async fn rolls(
     json_response(reader, reports.await.map(Some))
 }
 
-pub async fn roll(State(api): Shared, Extension(reader): Asking, Path(id): Path<i64>) -> Response {
+pub(crate) async fn roll(
+    State(api): Shared,
+    Extension(reader): Asking,
+    Path(id): Path<i64>,
+) -> Response {
     json_response(reader, api.store.report(id).await)
 }
 
-pub async fn events(
+pub(crate) async fn events(
     State(api): Shared,
     Extension(reader): Asking,
     Query(listing): Query<Listing>,
@@ -148,7 +152,7 @@ pub async fn events(
     json_response(reader, views.map(Some))
 }
 
-pub async fn event(
+pub(crate) async fn event(
     State(api): Shared,
     Extension(reader): Asking,
     Path(id): Path<String>,

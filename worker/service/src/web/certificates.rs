@@ -14,7 +14,7 @@ use windlass_model::ids::{ClusterName, NodeName};
 use super::api::{Api, missing};
 use crate::certificates::{CertificateStatus, CertificateView, StatusCache};
 
-pub async fn of_cluster(State(api): State<Arc<Api>>, Path(name): Path<String>) -> Response {
+pub(crate) async fn of_cluster(State(api): State<Arc<Api>>, Path(name): Path<String>) -> Response {
     let found = api.clusters.get(name.as_str());
     match found.and_then(|name| api.status_cache.get(name)) {
         Some(status) => Json(status).into_response(),

@@ -21,7 +21,7 @@ use crate::overview::of_services::days_left;
 
 /// All clusters together, or the one that was asked for.
 #[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct ClusterSummary {
+pub(crate) struct ClusterSummary {
     /// The worst that is true.
     pub state: SummaryState,
     /// Nodes that answer, hold what was rolled out last and were not changed by hand.
@@ -35,7 +35,7 @@ pub struct ClusterSummary {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum SummaryState {
+pub(crate) enum SummaryState {
     /// A node is stuck, or a site or a system is down.
     Trouble,
     RolledBack,

@@ -27,5 +27,5 @@ mod topology;
 
 pub use broadcast::exchange_reports;
 pub use queue::AmqpQueue;
-pub use settings::{BadUrl, Settings};
+pub use settings::Settings;
 pub use shared_store::BrokerSharedStore;

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::plant::{ALL, Kind, Plant, Service, Set, each, has};
-use crate::members::{
-    Answer, AnswerWord, Decision, MembershipRecord, Table, TableStep, Verb, Wait,
-};
+use crate::members::table::TableStep;
+use crate::members::{Answer, AnswerWord, Decision, MembershipRecord, Table, Verb, Wait};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flaw {

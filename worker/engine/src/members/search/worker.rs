@@ -12,7 +12,8 @@ use super::rules::{self, Flaw, Lines, Rules};
 use crate::members::policy::{
     self, MembershipAction, MembershipMemory, MembershipView, PolicyStep, StepError,
 };
-use crate::members::{Decision, MembershipRecord, TableStep, Verb};
+use crate::members::table::TableStep;
+use crate::members::{Decision, MembershipRecord, Verb};
 
 pub(super) type Step = TableStep<usize>;
 

@@ -16,6 +16,7 @@ use super::node::Sim;
 use crate::outcome::Outcome;
 use crate::plan::Plan;
 use crate::plan::fixtures::{PlanFixture, bundle, component, gate, now, policy, release, state};
+use crate::roll::turns::Reached;
 use crate::roll::*;
 
 /// What is searched, and how the protocol is broken on purpose.

@@ -15,6 +15,7 @@ use crate::observed::TurnRecordPhase;
 use crate::outcome::Outcome;
 use crate::plan::Plan;
 use crate::plan::fixtures::now;
+use crate::roll::turns::Reached;
 use crate::roll::*;
 
 #[derive(Debug, Clone)]

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::traffic::{CountedRow, RequestRoute, RequestSums, RouteSums, Tally};
+use crate::traffic::counter::CountedRow;
+use crate::traffic::sums::RouteSums;
+use crate::traffic::{RequestRoute, RequestSums, Tally};
 
 /// The roll begins a minute before its first soak, which begins at second 0.
 pub(super) const ROLL_START: f64 = -60.0;

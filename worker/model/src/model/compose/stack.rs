@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-pub use super::servers::{DatabaseEngine, DatabaseServer};
+pub use super::servers::DatabaseEngine;
+pub(crate) use super::servers::DatabaseServer;
 pub use super::text::Interpolated;
 use crate::ids::NodeName;
 use crate::yaml::At;

@@ -21,7 +21,7 @@ pub enum Placement {
 /// Which nodes: those of some roles, or these.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Placement", rename_all = "lowercase")]
-pub enum Listeners {
+pub(crate) enum Listeners {
     /// Every node with this role.
     Role(At<Label>),
     /// Exactly these nodes.

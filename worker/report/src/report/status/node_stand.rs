@@ -35,7 +35,7 @@ pub struct Silence<'a> {
 
 impl<'a> NodeStand<'a> {
     /// `example`: what to do about an address that is for documentation.
-    pub fn of(seen: Option<&'a NodeObservation>, example: Option<&'a String>) -> Self {
+    pub(crate) fn of(seen: Option<&'a NodeObservation>, example: Option<&'a String>) -> Self {
         match (seen, example) {
             (_, Some(todo)) => Self::Example(todo),
             (Some(NodeObservation::State(state)), _) => Self::of_state(state),
@@ -60,7 +60,7 @@ impl<'a> NodeStand<'a> {
     }
 
     /// Whether it holds neither the old release nor the new one for certain.
-    pub fn is_between(&self) -> bool {
+    pub(crate) fn is_between(&self) -> bool {
         matches!(self, Self::Stuck(_) | Self::InTurn | Self::GoingBack)
     }
 

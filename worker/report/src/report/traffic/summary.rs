@@ -80,7 +80,7 @@ pub struct TrafficFigures {
 }
 
 impl TrafficFigures {
-    pub const HEADS: [&str; 5] = ["REQUESTS", "FAILED", "MEAN", "50% WITHIN", "95% WITHIN"];
+    pub(crate) const HEADS: [&str; 5] = ["REQUESTS", "FAILED", "MEAN", "50% WITHIN", "95% WITHIN"];
 
     pub fn of(sums: &RequestSums) -> Self {
         Self {

@@ -13,7 +13,9 @@ use windlass_model::ids::ClusterName;
 use super::deed::Consent;
 use super::proposal::Button;
 use crate::certificates::fixture::defined;
-use crate::certificates::{CertificateSource, CertificateStatus, CertificateView, DueView};
+use crate::certificates::view::CertificateSource;
+use crate::certificates::view::DueView;
+use crate::certificates::{CertificateStatus, CertificateView};
 use crate::web::api::Api;
 
 fn certificate(name: &str, origin: CertificateSource) -> CertificateView {

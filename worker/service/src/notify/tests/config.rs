@@ -2,7 +2,8 @@ use std::path::Path;
 
 use windlass_model::snapshot::Snapshot;
 
-use crate::config::{Config, ConfigError, read};
+use crate::config::read::ConfigError;
+use crate::config::{Config, read};
 use crate::notify::committed;
 
 /// `notify` is in line 2, and its first key in line 3.

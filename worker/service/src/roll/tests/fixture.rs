@@ -25,12 +25,13 @@ use windlass_model::release::{
 
 use super::fleet::Fleet;
 use super::probes::Probes;
+use crate::roll::error::RollError;
+use crate::roll::journal::JournalError;
+use crate::roll::journal::OpenRoll;
+use crate::roll::journal::RollId;
 use crate::roll::observer::NoObserver;
 use crate::roll::turns::MessageJournal;
-use crate::roll::{
-    Driver, Journal, JournalError, OpenRoll, RollError, RollId, RollPermit, RollSignals,
-    StoreJournal,
-};
+use crate::roll::{Driver, Journal, RollPermit, RollSignals, StoreJournal};
 
 const NODES: [&str; 3] = ["a", "b", "c"];
 

@@ -15,9 +15,10 @@ use windlass_model::fence::{Claim, TurnStatus, next_generation};
 use super::fixture::{RollFixture, cluster, node};
 use super::fleet::Fleet;
 use super::probes::Probes;
+use crate::roll::error::RollError;
 use crate::roll::observer::NoObserver;
 use crate::roll::turns::{MessageJournal, TurnResult};
-use crate::roll::{Driver, RollError, RollPermit, RollSignals};
+use crate::roll::{Driver, RollPermit, RollSignals};
 
 /// What a worker receives.
 #[derive(Debug, Clone)]

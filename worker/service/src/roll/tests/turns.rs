@@ -93,7 +93,7 @@ async fn until_it_hangs(
     relay: &mut Relay,
 ) -> Option<(
     Delivery,
-    tokio::task::JoinHandle<Result<crate::roll::turns::TurnResult, crate::roll::RollError>>,
+    tokio::task::JoinHandle<Result<crate::roll::turns::TurnResult, crate::roll::error::RollError>>,
 )> {
     while let Some(delivery) = relay.queue.pop_front() {
         let mut work = relay.work(&delivery);

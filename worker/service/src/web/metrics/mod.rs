@@ -75,7 +75,7 @@ const METRICS: [Metric; 5] = [
     },
 ];
 
-pub async fn metrics(State(api): State<Arc<Api>>) -> Response {
+pub(crate) async fn metrics(State(api): State<Arc<Api>>) -> Response {
     match all(&api).await {
         Ok(text) => ([(header::CONTENT_TYPE, CONTENT_TYPE)], text).into_response(),
         Err(error) => {

@@ -16,7 +16,7 @@ use super::html::escaped;
 
 /// A file's or a command's difference.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct DiffBlock<'a> {
+pub(crate) struct DiffBlock<'a> {
     /// A path, or a command's label.
     pub name: &'a str,
     /// Follows the name: "on vps1, +3 −0".
@@ -32,7 +32,7 @@ pub struct DiffBlock<'a> {
 }
 
 impl DiffBlock<'_> {
-    pub fn html(&self) -> String {
+    pub(crate) fn html(&self) -> String {
         let id = self.id.map(|id| format!(" id=\"{}\"", escaped(id)));
         let mut html = format!(
             "<details class=\"diff\" open{}>\n<summary><code>{}</code> <small>{}</small></summary>\n",
@@ -53,7 +53,11 @@ impl DiffBlock<'_> {
 
 /// All differences, each with the id `file-INDEX`. Of those that `alike` puts into one group (see
 /// `alike::groups`) the first is open and the others are folded below it, but never another path.
-pub fn folded(diffs: &[SharedDiff], alike: &[Vec<usize>], findings: &[RenderedFinding]) -> String {
+pub(crate) fn folded(
+    diffs: &[SharedDiff],
+    alike: &[Vec<usize>],
+    findings: &[RenderedFinding],
+) -> String {
     let block = |(index, shared): &Numbered<'_>| {
         let id = format!("file-{index}");
         file_block(&shared.file, &shared.nodes, findings, Some(&id))
@@ -75,7 +79,7 @@ pub fn folded(diffs: &[SharedDiff], alike: &[Vec<usize>], findings: &[RenderedFi
 }
 
 /// "changed, +1 −1".
-pub fn extent(file: &FileDiff) -> String {
+pub(crate) fn extent(file: &FileDiff) -> String {
     let verb = match file.kind {
         ChangeKind::Create => "new",
         ChangeKind::Replace => "changed",
@@ -89,7 +93,7 @@ pub fn extent(file: &FileDiff) -> String {
 }
 
 /// "vps1, vps2 and vps3": all of them, because nothing else names them.
-pub fn named<'a>(nodes: impl IntoIterator<Item = &'a NodeName>) -> String {
+pub(crate) fn named<'a>(nodes: impl IntoIterator<Item = &'a NodeName>) -> String {
     Text::list(nodes.into_iter().map(NodeName::as_str), usize::MAX).plain()
 }
 

@@ -40,7 +40,7 @@ const KEPT: usize = 4;
 
 /// Where each cluster's commits are read; an extension of each request. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct CommitSources {
+pub(crate) struct CommitSources {
     sources: Arc<Mutex<BTreeMap<ClusterName, (GitSource, Directories)>>>,
     /// The latest first.
     kept: Arc<Mutex<VecDeque<Arc<Comparison>>>>,
@@ -63,7 +63,7 @@ pub(super) struct Compared {
 }
 
 impl CommitSources {
-    pub fn add(&self, cluster: &ClusterName, source: GitSource, directories: Directories) {
+    pub(crate) fn add(&self, cluster: &ClusterName, source: GitSource, directories: Directories) {
         self.sources
             .lock()
             .insert(cluster.clone(), (source, directories));

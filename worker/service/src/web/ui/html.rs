@@ -7,7 +7,7 @@ use windlass_report::report::message::{Span, Text};
 use crate::web::reader::HttpReader;
 
 /// Hidden characters are written out, and nothing in it is markup.
-pub fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let mut html = String::with_capacity(text.len());
     for c in clean(text).chars() {
         match c {
@@ -23,7 +23,7 @@ pub fn escaped(text: &str) -> String {
 }
 
 /// For `| safe` in a template, without the text's private parts.
-pub fn sentence(text: &Text) -> String {
+pub(crate) fn sentence(text: &Text) -> String {
     sentence_for(HttpReader::Anybody, text)
 }
 
@@ -50,6 +50,6 @@ fn with_code(text: &str) -> String {
 }
 
 /// A value in an address.
-pub fn encoded(value: &str) -> String {
+pub(crate) fn encoded(value: &str) -> String {
     encode_value(value)
 }

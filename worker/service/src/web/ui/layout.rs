@@ -15,19 +15,19 @@ use crate::web::reader::HttpReader;
 
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 /// With `no-referrer` a browser would send `Origin: null` with our own forms.
-pub const HEADERS: [(HeaderName, &str); 4] = [
+pub(crate) const HEADERS: [(HeaderName, &str); 4] = [
     (CONTENT_SECURITY_POLICY, POLICY),
     (X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (REFERRER_POLICY, "same-origin"),
     (CACHE_CONTROL, "private, no-store"),
 ];
-pub const STYLE: &str = include_str!("page.css");
+pub(crate) const STYLE: &str = include_str!("page.css");
 
 static LAYOUT: Template = Template::new(include_str!("layout.html"));
 
 /// Who reads the web UI; an extension of each request that was let in.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Visitor {
+pub(crate) struct Visitor {
     /// Of someone who may press buttons.
     pub name: Option<String>,
     /// Signed in by the form, and not by a proxy.
@@ -47,7 +47,7 @@ impl Visitor {
 
 /// What stands around a view.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Frame {
+pub(crate) struct Frame {
     pub title: String,
     pub cluster: Option<String>,
     /// The style sheet's address, where it is not `/page.css`.
@@ -57,7 +57,7 @@ pub struct Frame {
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Menu {
+pub(crate) struct Menu {
     /// The entry that the view belongs to.
     pub current: &'static str,
     /// How many things need a person.
@@ -71,7 +71,7 @@ pub struct Menu {
 
 /// Parsed at its first use. Every value is escaped.
 #[derive(Debug)]
-pub struct Template {
+pub(crate) struct Template {
     source: &'static str,
     parsed: OnceLock<Result<Tera, String>>,
 }
@@ -80,14 +80,14 @@ impl Template {
     /// Tera escapes by the name's ending.
     const NAME: &str = "view.html";
 
-    pub const fn new(source: &'static str) -> Self {
+    pub(crate) const fn new(source: &'static str) -> Self {
         Self {
             source,
             parsed: OnceLock::new(),
         }
     }
 
-    pub fn render(&self, values: &impl Serialize) -> anyhow::Result<String> {
+    pub(crate) fn render(&self, values: &impl Serialize) -> anyhow::Result<String> {
         let parsed = self.parsed.get_or_init(|| {
             let mut tera = Tera::default();
             let added = tera.add_raw_template(Self::NAME, self.source);
@@ -99,18 +99,18 @@ impl Template {
 }
 
 /// A whole page around `main`, which a `Template` has rendered.
-pub fn document(frame: &Frame, main: &str) -> anyhow::Result<String> {
+pub(crate) fn document(frame: &Frame, main: &str) -> anyhow::Result<String> {
     LAYOUT.render(&serde_json::json!({ "frame": frame, "main": main }))
 }
 
-pub fn respond(status: StatusCode, frame: &Frame, main: anyhow::Result<String>) -> Response {
+pub(crate) fn respond(status: StatusCode, frame: &Frame, main: anyhow::Result<String>) -> Response {
     match main.and_then(|main| document(frame, &main)) {
         Ok(page) => (status, HEADERS, Html(page)).into_response(),
         Err(error) => failed(&error),
     }
 }
 
-pub fn failed(error: &anyhow::Error) -> Response {
+pub(crate) fn failed(error: &anyhow::Error) -> Response {
     tracing::error!(error = format!("{error:#}"), "cannot show a page");
     let words = "The page could not be shown; the worker's log has more.\n";
     (StatusCode::INTERNAL_SERVER_ERROR, HEADERS, words).into_response()

@@ -3,13 +3,13 @@
 mod certificates;
 mod chart;
 mod delivery;
-pub mod diff;
+pub(crate) mod diff;
 mod diff_lines;
 mod difference;
 mod grid;
 mod history;
-pub mod html;
-pub mod layout;
+pub(crate) mod html;
+pub(crate) mod layout;
 mod live;
 mod logs;
 mod node;
@@ -23,5 +23,5 @@ mod view;
 mod views;
 mod waiting;
 
-pub use difference::CommitSources;
-pub use views::router;
+pub(crate) use difference::CommitSources;
+pub(crate) use views::router;

@@ -12,7 +12,7 @@ use super::{
 use crate::web::api::Api;
 
 /// Each request needs a `Visitor` among its extensions.
-pub fn router(api: Arc<Api>) -> Router {
+pub(crate) fn router(api: Arc<Api>) -> Router {
     Router::new()
         .route("/", get(now::start))
         .route("/live", get(live::stream))
