@@ -103,6 +103,8 @@ class Capture(unittest.TestCase):
         @contextmanager
         def pause():
             with self.pause(), patch.object(capture, "_copy_piece", wraps=capture._copy_piece) as piece:
+                # On a busy machine, the writer may not have run since the last pass.
+                self.put("db/index/part")
                 yield True
                 copied.extend(call.args[3] for call in piece.call_args_list)
 

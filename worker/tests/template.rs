@@ -346,7 +346,7 @@ fn an_edge_that_has_no_way_to_the_worker_is_found_before_anything_is_ordered() {
 #[test]
 fn both_name_servers_ask_a_machine_the_same() {
     let [primary, secondary] = ["primary", "secondary"].map(|role| {
-        let path = format!("../../repo-template/components/bind-{role}/takeover.sh");
+        let path = format!("../repo-template/components/bind-{role}/takeover.sh");
         fs::read_to_string(path).unwrap()
     });
     assert_eq!(primary, secondary);

@@ -34,4 +34,4 @@ pub use rollback::{BY_A_PERSON, RollbackReason};
 pub use route::UnnamedRoute;
 pub use secret_remedy::SecretRemedy;
 pub use skip::SkipReason;
-pub use stuck::{KEPT_FOR_MEMBERS, StuckReason};
+pub use stuck::StuckReason;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// How `why` begins where a member did not go back, because another one is not in.
-pub const KEPT_FOR_MEMBERS: &str = "it keeps the new release while another member is not in";
+const KEPT_FOR_MEMBERS: &str = "it keeps the new release while another member is not in";
 const UNREACHABLE: &str = "it does not answer any more";
 const TAKEN_OVER: &str = "a newer roll took over";
 const INTERRUPTED: &str = "it was stopped before this turn was taken back";
