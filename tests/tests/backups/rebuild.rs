@@ -111,6 +111,15 @@ fn a_site_moves_to_a_machine_with_another_address() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
+fn a_site_starts_empty_once_its_only_store_is_given_up() -> Result<()> {
+    let mut scene = Scene::new(&["vps1"])?;
+    scene.play("run_a_single_node")?;
+    scene.lab.reinstall("vps1")?;
+    scene.play("start_without_data")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
 fn galera_is_rebuilt_only_when_all_members_are_lost() -> Result<()> {
     let mut scene = Scene::new(&["vps1", "vps2", "homelab"])?;
     scene.play("run_galera")?;

@@ -256,6 +256,34 @@ rebuild_galera() {
     on homelab 'windlass-backups losses'
 }
 
+# Like a new cluster, it is its own store.
+run_a_single_node() {
+    define stacks db-proxy gluster registry
+    rm -r zones
+    roles vps1 'edge, swarm, gluster, galera, registry, backup-store'
+    define_shop vps1
+    open_shop
+}
+
+# The advice of docs/disaster-recovery.md.
+start_without_data() {
+    fails windlass rebuild --accept-host-key --yes
+    says 'has no snapshot from before the loss' 'windlass help disaster-recovery'
+    roles vps1 'edge, swarm, gluster, galera, registry'
+    commit 'Give up the store'
+    fails windlass rebuild --yes
+    says 'Restore NO DATA' 'cannot be pulled'
+    push_images
+    windlass rebuild --yes
+    says 'Rebuilt vps1'
+    order vps1 a
+    has_orders vps1 a
+    windlass backup enable
+    windlass roll --yes
+    windlass backup now
+    says volume/shop_pages postgres/shop_pg
+}
+
 # shellcheck source=/dev/null
 . "$project/tests/tests/backups/commands.sh"
 # shellcheck source=/dev/null
