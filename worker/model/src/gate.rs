@@ -169,44 +169,6 @@ impl Probe {
             _ => None,
         }
     }
-
-    /// What is asked, in lines, without the certificate's serial, which changes with each renewal.
-    pub fn text(&self) -> String {
-        let lines = match self {
-            Self::Command { run, .. } => return run.clone(),
-            Self::From { probe, .. } => return probe.text(),
-            Self::Login { node } => vec![("login", node.to_string())],
-            Self::Instance(instance) => vec![("curl", instance.curl_arguments())],
-            Self::Http(http) => http.lines(),
-            Self::Tls { connect, name, .. } => {
-                vec![("tls", connect.to_string()), ("name", format!("{name:?}"))]
-            }
-            Self::Tcp { connect } => vec![("open", connect.to_string())],
-            Self::Closed { connect } => vec![("closed", connect.to_string())],
-            Self::Dns {
-                server,
-                name,
-                rtype,
-                expect,
-            } => vec![
-                ("dns", server.to_string()),
-                ("name", format!("{name:?}")),
-                ("type", format!("{rtype:?}")),
-                (
-                    "expect",
-                    match expect {
-                        DnsExpect::Answer(records) => format!("{records:?}"),
-                        DnsExpect::Serial { primary } => format!("the serial of {primary}"),
-                        DnsExpect::Authoritative => "an authoritative answer".to_owned(),
-                    },
-                ),
-            ],
-        };
-        let lines = lines.iter();
-        lines
-            .map(|(name, value)| format!("{name}: {value}\n"))
-            .collect()
-    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -245,32 +207,6 @@ pub struct HttpLeeway {
 const MISDIRECTED: u16 = 421;
 
 impl HttpProbe {
-    /// Its part of `Probe::text`.
-    fn lines(&self) -> Vec<(&'static str, String)> {
-        let mut lines = vec![
-            ("url", format!("{:?}", self.url)),
-            ("connect", self.connect.to_string()),
-            ("status", format!("{:?}", self.status)),
-            ("body", format!("{:?}", self.body)),
-            ("verify", self.verify.to_string()),
-        ];
-        // Without `to_https`, which lasts only until the certificate is there.
-        let leeway = &self.leeway;
-        lines.extend(leeway.below.map(|own| ("status below", own.to_string())));
-        lines.extend(
-            leeway
-                .location
-                .as_ref()
-                .map(|own| ("location", format!("{own:?}"))),
-        );
-        lines.extend(
-            leeway
-                .may_be_down
-                .then(|| ("may be down", true.to_string())),
-        );
-        lines
-    }
-
     /// Whether it is the answer that is wanted. Its body is still to be looked at.
     pub fn is_wanted(&self, status: u16, location: Option<&str>) -> bool {
         let wanted = self.leeway.location.as_deref();
