@@ -171,6 +171,12 @@ impl<'de, D: Deserializer<'de>> SeqAccess<'de> for OnlyItem<D> {
     }
 }
 
+/// JSON has no such whole number, so a decimal one is read as a float, and any other as its text.
+fn exceeds_64_bits(digits: &str) -> bool {
+    let is_whole = digits.parse::<i128>().is_ok() || digits.parse::<u128>().is_ok();
+    is_whole && digits.parse::<i64>().is_err() && digits.parse::<u64>().is_err()
+}
+
 macro_rules! pass_on {
     ($($name:ident)*) => {$(
         fn $name<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
@@ -198,6 +204,13 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Reread<'_, D> {
             if let Some(number) = changes.numbers.get(&self.place.steps) {
                 IgnoredAny::deserialize(self.inner)?;
                 return visitor.visit_u64(*number);
+            }
+            if matches!(self.place.tree(), Some(Tree::Plain(digits)) if exceeds_64_bits(digits)) {
+                let written = String::deserialize(self.inner)?;
+                return match written.parse::<f64>() {
+                    Ok(decimal) => visitor.visit_f64(decimal),
+                    Err(_) => visitor.visit_str(&written),
+                };
             }
         }
         self.inner.deserialize_any(self.place.around(visitor))

@@ -303,6 +303,14 @@ fn unusual_numbers_keep_their_text() {
 }
 
 #[test]
+fn a_free_value_may_exceed_64_bits() {
+    let text = "a: [100000000000000000000, -100000000000000000000]\nb: 0xFFFFFFFFFFFFFFFFFF\n";
+    let free: serde_json::Value = parse("x.yaml", text.as_bytes()).unwrap();
+    let expected = serde_json::json!({ "a": [1e20, -1e20], "b": "0xFFFFFFFFFFFFFFFFFF" });
+    assert_eq!(free, expected);
+}
+
+#[test]
 fn near_words_are_offered() {
     assert_eq!(
         did_you_mean("adresses", &["addresses", "roles"]),
