@@ -52,14 +52,10 @@ async fn pull_requests_are_read_alike_from_every_forge() {
             (request.branch.as_str(), request.stage),
             ("main", PullRequestState::Open)
         );
-        assert_eq!(
-            (request.author.login.as_str(), request.foreign),
-            ("alice", false)
-        );
+        assert_eq!(request.author.login, "alice");
         assert_eq!(client.pull_request(13).await.unwrap(), None);
         fake.open(13, "mallory", &[("a", "3")]);
         let strange = client.pull_request(13).await.unwrap().unwrap();
-        assert!(strange.foreign, "{flavour:?}");
         for (account, may) in [(request.author, true), (strange.author, false)] {
             assert_eq!(
                 client.may_merge(&account, "main").await.unwrap(),

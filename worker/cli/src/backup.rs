@@ -10,6 +10,7 @@ use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
 use windlass_model::ids::NodeName;
 use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::as_text;
 use windlass_operations::backup::commands::{self, RestoreRequest};
 use windlass_operations::backup::enable::{self, BackupSetup};
 use windlass_operations::backup::{kit, kit_check};
@@ -151,6 +152,7 @@ pub(super) fn read_secret(path: &Path) -> Result<SecretText> {
     } else {
         Box::new(File::open(path)?)
     };
-    let text = io::read_to_string(source.take(MOST_READ))?;
-    Ok(SecretText::new(&text))
+    let mut bytes = Vec::new();
+    source.take(MOST_READ).read_to_end(&mut bytes)?;
+    Ok(SecretText::new(str::from_utf8(&as_text(&bytes))?))
 }

@@ -146,9 +146,6 @@ fn over_ssh(session: &Session<'_>, global: &Global, subject: StatusSubject) -> R
         StatusSubject::Application(wanted) => {
             let keys = wanted.repositories.iter();
             words.extend(keys.map(|key| format!("--repository={key}")));
-            link.windlass_output(&[words.as_slice(), &["--help".to_owned()]].concat()).context(
-                "the worker cannot follow an application's commit. If it is older than this program, upgrade it with `windlass worker install` in the cluster's checkout",
-            )?;
             words.push(wanted.commit);
         }
     }

@@ -220,7 +220,7 @@ impl RollFailure {
         format!("{what}{on_node}")
     }
 
-    /// Stored as a cancellation, so that earlier versions do not quarantine it either.
+    /// Stored as a cancellation, which no worker quarantines.
     pub fn waiting(node: &NodeName, message: &str) -> Self {
         Self::new(node, CANCEL, NotYet::STEP, message)
     }

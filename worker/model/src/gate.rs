@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use crate::finding::Location;
 use crate::ids::{ComponentName, NodeName};
 use crate::reason::ProbeFailure;
-pub use crate::reason::{NO_ANSWER, NO_ROUTE, REFUSED, UNREACHABLE};
 
 pub use instance::{HealthRequest, InstanceProbe};
 pub(crate) use watch::WRAPPER;

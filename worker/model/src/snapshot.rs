@@ -14,8 +14,7 @@ mod text;
 use attributes::Attributes;
 pub use markers::conflict_marker;
 pub(crate) use markers::first_marker;
-pub use text::as_text;
-pub use text::not_text;
+pub use text::{as_text, decode, not_text};
 
 pub const ATTRIBUTES_FILE: &str = ".gitattributes";
 

@@ -3,7 +3,7 @@
 mod credentials;
 
 use std::collections::BTreeMap;
-use std::io::IsTerminal as _;
+use std::io::{IsTerminal as _, Read as _};
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
@@ -12,6 +12,7 @@ use serde_json::{Map, Value};
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::{is_name, path_of};
 use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::as_text;
 use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_service::config::NotifyConfig;
 use windlass_service::notify::attempt::{SendOptions, SendRetry};
@@ -121,7 +122,7 @@ impl NewNotifyTarget {
 
     fn check_url(&self, key: &str, text: &str) -> Result<()> {
         if key == "url" {
-            let text = text.trim_start_matches('\u{feff}').trim();
+            let text = text.trim();
             address::parse(text, true).map_err(|(message, hint)| anyhow!("{message}; {hint}"))?;
             address::parse(text, self.unencrypted).map_err(|(message, _)| {
                 anyhow!("{message}; use https, or give --unencrypted in a network that you trust")
@@ -243,16 +244,24 @@ pub fn add(session: &Checkout, new: &NewNotifyTarget) -> Result<Message> {
 }
 
 fn read_secret(session: &Checkout, key: &str, source: &str) -> Result<SecretText> {
-    let text = if source != STDIN {
+    let bytes = if source != STDIN {
         // The path is not quoted: it may be the secret itself, by mistake.
-        std::fs::read_to_string(source)
+        std::fs::read(source)
             .with_context(|| format!("cannot read the file of --secret {key}=FILE"))?
     } else if std::io::stdin().is_terminal() {
         let question = format!("Type or paste the {key}; it is not shown:");
-        session.console().ask_secret(&question).unwrap_or_default()
+        session
+            .console()
+            .ask_secret(&question)
+            .unwrap_or_default()
+            .into_bytes()
     } else {
-        std::io::read_to_string(std::io::stdin()).context("the secret is not text")?
+        let mut piped = Vec::new();
+        std::io::stdin().read_to_end(&mut piped)?;
+        piped
     };
+    let text = as_text(&bytes);
+    let text = str::from_utf8(&text).context("the secret is not text")?;
     age::usable(text.trim()).with_context(|| {
         format!("cannot use the {key} (give it on standard input, or as --secret {key}=FILE)")
     })

@@ -10,8 +10,8 @@ use windlass_adapters::check::{Checker, Sandbox};
 use windlass_adapters::secrets::Directories;
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::model;
+use windlass_model::model::selector::Selector;
 use windlass_render::component;
-use windlass_render::component::format::Selector;
 use windlass_service::pipeline::prepare::{self, PipelineCache};
 
 use crate::definitions::fixture::{Repository, lines, root};

@@ -13,11 +13,11 @@ use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{self, Input, InstanceChecks, Inventory, OnNewerCommit, Outline, Plan};
+use windlass_engine::plan::{self, Input, InstanceChecks, Inventory, Outline, Plan};
 use windlass_engine::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
 use windlass_model::gate::{Gate, Probe, ProbeResult};
 use windlass_model::ids::{NodeName, NodePath};
-use windlass_model::model::{self, Model};
+use windlass_model::model::{self, Model, OnNewerCommit};
 use windlass_model::release::{Bundle, Release};
 
 use crate::definitions::fixture::Repository;

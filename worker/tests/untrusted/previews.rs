@@ -195,7 +195,7 @@ async fn a_new_site_is_told_where_nothing_listens_on_its_port() {
 }
 
 #[tokio::test]
-async fn a_newer_look_ends_the_older_and_others_go_on() {
+async fn a_newer_preview_ends_the_older_and_others_go_on() {
     let world = SandboxFixture::new();
     let (one, two) = (world.pull_request(1, text), world.pull_request(2, text));
     let stop = CancellationToken::new();

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use windlass_engine::follower::{CiStatus, CiVerdict};
+use windlass_report::preview::ForgeKind;
 
 use super::github::GitHub;
 use super::gitlab::GitLab;
 use super::json::{escaped, unseen};
-use crate::ports::forge::{ForgeError, ForgeKind};
+use crate::ports::forge::ForgeError;
 
 const MOST_PAGES: u32 = 20;
 const LONGEST_NAME: usize = 100;

@@ -6,15 +6,14 @@ use std::path::PathBuf;
 use parking_lot::Mutex;
 use windlass_engine::follower::CiStatus;
 use windlass_model::codes::git as codes;
-use windlass_report::preview::CommitStatus;
+use windlass_report::preview::{CommitStatus, ForgeKind};
 
 use super::github::GitHub;
 use super::gitlab::GitLab;
 use super::http::{Http, TokenHeader};
 use crate::ports::forge::{
-    Account, Comment, ForgeError, ForgeKind, ForgePullRequest, ForgeReader, ForgeResult,
-    ForgeSetup, ForgeWriter, ListedPullRequest, MergeRight, TestDelivery, TokenCheck, TokenScopes,
-    Webhook,
+    Account, Comment, ForgeError, ForgePullRequest, ForgeReader, ForgeResult, ForgeSetup,
+    ForgeWriter, ListedPullRequest, MergeRight, TestDelivery, TokenCheck, TokenScopes, Webhook,
 };
 
 /// A project's address at its forge, and the token for it.

@@ -3,14 +3,14 @@
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use windlass_report::preview::{CommitState, CommitStatus};
+use windlass_report::preview::{CommitState, CommitStatus, ForgeKind};
 
 use super::http::Http;
 use super::json::{User, account, all, known, plain, read, unseen};
 use crate::ports::forge::{
-    Account, Comment, ForgeError, ForgeKind, ForgePullRequest, ForgeReader, ForgeResult,
-    ForgeSetup, ForgeWriter, ListedPullRequest, MergeRight, PullRequestState, TestDelivery,
-    TokenCheck, TokenScopes, Webhook,
+    Account, Comment, ForgeError, ForgePullRequest, ForgeReader, ForgeResult, ForgeSetup,
+    ForgeWriter, ListedPullRequest, MergeRight, PullRequestState, TestDelivery, TokenCheck,
+    TokenScopes, Webhook,
 };
 
 #[derive(Debug, Clone)]
@@ -49,14 +49,6 @@ struct Side {
     sha: String,
     #[serde(default, deserialize_with = "plain")]
     r#ref: String,
-    /// Null if the fork was deleted.
-    #[serde(default, deserialize_with = "known")]
-    repo: Option<Repository>,
-}
-
-#[derive(Deserialize)]
-struct Repository {
-    id: i64,
 }
 
 /// A comment that the worker has written.
@@ -105,17 +97,12 @@ impl From<Pull> for ForgePullRequest {
             "closed" => PullRequestState::Closed,
             _ => PullRequestState::Open,
         };
-        let repositories = (
-            pull.head.repo.map(|it| it.id),
-            pull.base.repo.map(|it| it.id),
-        );
         Self {
             number: pull.number,
             head: pull.head.sha,
             branch: pull.base.r#ref,
             reference: format!("refs/pull/{}/head", pull.number),
             author: account(pull.user),
-            foreign: repositories.0.is_none() || repositories.0 != repositories.1,
             stage,
         }
     }

@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value;
+use windlass_report::preview::ForgeKind;
 
 use super::github::GitHub;
 use super::json::{User, account, all, known, plain, read, time, unseen};
-use crate::ports::forge::{Comment, ForgeError, ForgeKind, ForgeResult};
+use crate::ports::forge::{Comment, ForgeError, ForgeResult};
 
 /// For Gitea's timeline, which also lists pushes and labels.
 const MAX_PAGES: u32 = 100;

@@ -5,11 +5,12 @@
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use windlass_report::preview::ForgeKind;
 
 use super::github::GitHub;
 use super::http::ForgeReply;
 use super::json::{all, escaped, plain, read};
-use crate::ports::forge::{Account, ForgeError, ForgeKind, MergeRight};
+use crate::ports::forge::{Account, ForgeError, MergeRight};
 
 /// Permissions that include pushing, at any of these forges.
 pub(super) const WRITES: [&str; 4] = ["write", "maintain", "admin", "owner"];

@@ -4,11 +4,12 @@
 
 use reqwest::Method;
 use serde_json::json;
+use windlass_report::preview::ForgeKind;
 
 use super::gitea_permissions::{Whitelist, unseen};
 use super::github::GitHub;
 use super::github_permissions::WRITES;
-use crate::ports::forge::{Account, ForgeError, ForgeKind, MergeRight, TokenCheck};
+use crate::ports::forge::{Account, ForgeError, MergeRight, TokenCheck};
 
 const NO_COMMIT: &str = "0000000000000000000000000000000000000000";
 /// The type of a ruleset's rule. REST does not report a queue that a classic protection requires.

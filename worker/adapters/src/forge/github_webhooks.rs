@@ -5,10 +5,11 @@ use std::time::Duration;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use windlass_report::preview::ForgeKind;
 
 use super::github::GitHub;
 use super::json::{all, known, plain, unseen};
-use crate::ports::forge::{ForgeError, ForgeKind, TestDelivery, Webhook};
+use crate::ports::forge::{ForgeError, TestDelivery, Webhook};
 
 /// GitHub needs a moment to send a ping, and another one to report the answer.
 const POLLS: u32 = 10;

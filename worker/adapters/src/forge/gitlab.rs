@@ -33,11 +33,6 @@ struct Merge {
     author: Option<User>,
     #[serde(default, deserialize_with = "plain")]
     target_branch: String,
-    /// Null if the fork was deleted.
-    #[serde(default, deserialize_with = "known")]
-    source_project_id: Option<u64>,
-    #[serde(default, deserialize_with = "known")]
-    target_project_id: Option<u64>,
     #[serde(default)]
     merge_commit_sha: Option<String>,
     #[serde(default)]
@@ -86,8 +81,6 @@ impl From<Merge> for ForgePullRequest {
             branch: merge.target_branch,
             reference: format!("refs/merge-requests/{}/head", merge.iid),
             author: account(merge.author),
-            foreign: merge.source_project_id.is_none()
-                || merge.source_project_id != merge.target_project_id,
             stage,
         }
     }

@@ -7,8 +7,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_report::preview::CommitStatus;
 
-pub use windlass_report::preview::ForgeKind;
-
 /// An account of the forge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
@@ -45,8 +43,6 @@ pub struct ForgePullRequest {
     /// The ref under which the Git server stores its head: `refs/pull/12/head`.
     pub reference: String,
     pub author: Account,
-    /// It comes from another repository, or from one that was deleted.
-    pub foreign: bool,
     pub stage: PullRequestState,
 }
 

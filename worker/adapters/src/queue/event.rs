@@ -191,7 +191,7 @@ impl EventKind {
     }
 
     /// Whether a second event for the same reason can be dropped: checking twice finds nothing new.
-    pub(crate) fn is_one_look(self) -> bool {
+    pub(crate) fn drops_duplicates(self) -> bool {
         matches!(self, Self::Sweep | Self::Timer) || self.lane() == Lane::Shared
     }
 

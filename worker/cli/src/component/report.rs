@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use windlass_model::model::selector::Selector;
 use windlass_model::pin::THIS_RELEASE;
 use windlass_operations::copies::catalog::{ComponentCatalog, FixKind};
 use windlass_operations::copies::installed::{InstalledCopy, Lineage};
 use windlass_operations::copies::merge::FileConflict;
 use windlass_operations::copies::update::{CopyUpdater, FolderChange, UpdateObstacle};
 use windlass_operations::shell_word::quoted;
-use windlass_render::component::format::Selector;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 /// Further components are counted.

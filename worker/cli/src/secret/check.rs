@@ -13,6 +13,7 @@ use windlass_model::encrypted_secrets::{self, EncryptedSecret};
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::model::{self, Model};
 use windlass_model::secrets::{RenderSecrets, SecretText};
+use windlass_model::snapshot::decode;
 use windlass_operations::console::Console as _;
 use windlass_render::component::secret_entry::KeyKind;
 use windlass_render::component::{self, Components, Folder};
@@ -130,7 +131,7 @@ fn declared(
     let mut findings = Findings::default();
     for (name, entry) in folder.declared_secrets(model) {
         let path = encrypted_secrets::public_path_of(&name);
-        let half = checkout.snapshot.file(&path).map(String::from_utf8_lossy);
+        let half = checkout.snapshot.file(&path).map(decode);
         let lacking = match &half {
             _ if !existing.contains(name.as_str()) => format!("there is no secret `{name}`"),
             None if entry.pair().is_some() => format!("{path} is missing"),
@@ -159,7 +160,7 @@ fn declared(
 
 /// `None` if the half is the secret's; otherwise what more is known.
 fn other_key(kind: KeyKind, secret: &SecretText, half: &str) -> Option<String> {
-    let words = half.trim_start_matches('\u{feff}').split_whitespace();
+    let words = half.split_whitespace();
     match generate::public_half(kind, secret) {
         Ok(own) => own?.split_whitespace().ne(words).then(String::new),
         Err(error) => Some(format!(": {error:#}")),

@@ -5,8 +5,9 @@
 use std::sync::Arc;
 
 use windlass_model::finding::Location;
+use windlass_model::model::ports::Protocol;
 use windlass_model::model::{Model, example, load};
-use windlass_model::release::{Audience, OfferedPort, Protocol};
+use windlass_model::release::{Audience, OfferedPort};
 
 use super::{PublicChange, Surface, between};
 

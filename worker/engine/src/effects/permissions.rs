@@ -7,7 +7,8 @@ use serde_json::{Map, Value};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::Model;
-use windlass_model::release::{OfferedPort, PortRange};
+use windlass_model::model::ports::PortRange;
+use windlass_model::release::OfferedPort;
 
 #[derive(Debug, Clone)]
 pub(super) struct Permissions {

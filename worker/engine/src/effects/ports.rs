@@ -6,8 +6,9 @@ use std::net::IpAddr;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::ids::NodeName;
+use windlass_model::model::ports::{PortRange, Protocol};
 use windlass_model::model::{Model, published_address};
-use windlass_model::release::{Audience, LOCAL, OfferedPort, PortRange, Protocol};
+use windlass_model::release::{Audience, LOCAL, OfferedPort};
 
 use super::change::{Extent, PublicChange, PublicThing};
 use super::permissions::Permissions;

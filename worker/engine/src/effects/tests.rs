@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use windlass_model::release::{Audience, OfferedPort, Protocol};
+use windlass_model::model::ports::Protocol;
+use windlass_model::release::{Audience, OfferedPort};
 
 use super::fixtures::{Edit, changes, model, open};
 use super::*;

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::release::{Command, STATE_SECONDS};
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::answer::AnswerWord;
 use super::check::MembershipCheck;

@@ -2,7 +2,7 @@
 //! refused unless the other members serve as one cluster, so that it never erases the last copy.
 
 use windlass_model::ids::NodeName;
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::answer::AnswerWord;
 use super::check::MembershipCheck;

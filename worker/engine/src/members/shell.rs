@@ -4,7 +4,7 @@
 use windlass_model::gate::{Gate, GateScope, Probe, WatchOptions};
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::release::{Command, Directives, Members, STATE_SECONDS, Script};
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use crate::observed::DueMark;
 

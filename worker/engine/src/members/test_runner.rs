@@ -9,11 +9,11 @@ use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::ids::{Digest, NodeName};
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Check, CheckOn, Command, FileMeta, Release, STATE_SECONDS};
+use windlass_model::shell::shell_quote;
 use windlass_model::snapshot::Snapshot;
 use windlass_model::yaml::At;
 use windlass_render::component::{Components, Folder};
 use windlass_render::render::component_test_runner::{Test, TestCache, cases};
-use windlass_render::render::shell_quote;
 
 use super::answer::Answer;
 use super::record::MembershipRecord;

@@ -74,4 +74,3 @@ pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back, taken_back_by_majority};
 pub use traffic_gate::{GatedSite, TrafficGate};
 pub use value::{ChangeKind, FileChange, KnownGates, Plan, PostponedSoaks, Skipped, Timing, Turn};
-pub use windlass_model::model::{OnFailure, OnNewerCommit};

@@ -13,12 +13,13 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::dns_failover::{DNS_FAILOVER, FailoverZone};
 use windlass_model::model::http_routing::{Routing, Zones, reach};
 use windlass_model::model::names::{DomainName, HostName};
+use windlass_model::model::ports::PortRange;
 use windlass_model::model::record_set::RecordSet;
 use windlass_model::model::{
     Defined, Model, Node, address_of, derive, edge_networks, held_address, host_keys,
     internal_networks,
 };
-use windlass_model::release::{Bundle, PortRange};
+use windlass_model::release::Bundle;
 
 use super::value::{ChangeKind, Plan};
 use super::var_lists::texts;

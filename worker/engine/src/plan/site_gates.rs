@@ -12,7 +12,7 @@ use windlass_model::finding::Location;
 use windlass_model::gate::{Gate, GateScope, Probe, Source, SourceKind, WatchOptions};
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::OnNewerCommit;
-use windlass_model::release::Protocol;
+use windlass_model::model::ports::Protocol;
 use windlass_render::gates::url;
 
 use super::input::Input;

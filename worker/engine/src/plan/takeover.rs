@@ -8,7 +8,7 @@ use windlass_model::codes::{Code, plan as codes};
 use windlass_model::finding::{Finding, Findings, Severity};
 use windlass_model::ids::{ComponentName, NodeName, NodePath};
 use windlass_model::release::{Question, Questions};
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::input::Input;
 use crate::observed::{Found, InPlace, NodeObservation};

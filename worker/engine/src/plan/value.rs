@@ -9,7 +9,7 @@ use windlass_model::finding::Findings;
 use windlass_model::gate::{Gate, Sources};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_model::model::{OnFailure, OnNewerCommit};
-use windlass_model::release::{ApplicationRoll, Command, FormatVersion, Reviewed};
+use windlass_model::release::{ApplicationRoll, Command, FormatVersion};
 
 use super::traffic_gate::TrafficGate;
 
@@ -22,7 +22,7 @@ pub struct Plan {
     pub bundle: Digest,
     /// What a review of it can show: equal to the bundle of a preview that shows the same.
     #[serde(default)]
-    pub reviewed: Option<Reviewed>,
+    pub reviewed: Option<Digest>,
     /// Nodes whose turns may run side by side, wave after wave.
     pub waves: Vec<Vec<NodeName>>,
     pub turns: BTreeMap<NodeName, Turn>,

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use windlass_model::reason::NO_ANSWER;
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::error::ProbeError;
 

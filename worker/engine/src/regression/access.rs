@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_model::ids::NodeName;
 use windlass_model::model::regressions::RegressionKind;
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::difference::Regression;
 

@@ -9,11 +9,12 @@ use windlass_model::gate::Probe;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::SitesByHost;
 use windlass_model::release::ReleaseMeta;
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::challenges;
-use super::commit::{Commit, texts};
+use super::commit::Commit;
 use super::intent::{Intents, NodeIntent};
+use crate::plan::var_lists::texts;
 
 const MOST_ROUTES: usize = 64;
 const MOST_RULE_PATHS: usize = 4;

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use windlass_model::ids::{ComponentName, NodeName};
 use windlass_model::model::names::HostPattern;
+use windlass_model::model::ports::Protocol;
 use windlass_model::model::{Defined, Model, Site};
-use windlass_model::release::{Bundle, Protocol};
+use windlass_model::release::Bundle;
 use windlass_render::component::Components;
 use windlass_render::render;
 
-pub(super) use crate::plan::var_lists::{items, texts};
 use crate::plan::{FileChange, Plan};
 
 pub(super) struct Commit<'a> {

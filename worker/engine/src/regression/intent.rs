@@ -7,12 +7,14 @@ use std::ops::RangeInclusive;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
+use windlass_model::model::ports::{PortRange, Protocol};
 use windlass_model::model::{Node, edge_networks, held_address};
-use windlass_model::release::{Audience, LOCAL, PortRange, Protocol};
+use windlass_model::release::{Audience, LOCAL};
 
-use super::commit::{Commit, items, texts};
+use super::commit::Commit;
 use super::logins::WantedLogins;
 use crate::effects;
+use crate::plan::var_lists::{items, texts};
 
 const FIREWALL: &str = "firewall";
 /// With all pairs, the probes of a large cluster would grow with the square of its size.

@@ -8,9 +8,10 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::Node;
 use windlass_model::model::regressions::RegressionKind as Kind;
 
-use super::commit::{Commit, items, texts};
+use super::commit::Commit;
 use super::difference::Regression;
 use super::machine::{KeyLogin, LocalAccount, MachineFacts};
+use crate::plan::var_lists::{items, texts};
 
 /// machine.sh reports no more, so beyond that an account that appears need not be new.
 const MOST_ACCOUNTS: usize = 32;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::check_results::CheckResults;
 

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use windlass_model::ids::NodeName;
 use windlass_model::model::definitions::Client;
 use windlass_model::model::names::HostPattern;
+use windlass_model::model::ports::Protocol;
 use windlass_model::model::regressions::RegressionKind as Kind;
 use windlass_model::model::{Defined, Site};
-use windlass_model::release::Protocol;
 
 use super::commit::Commit;
 use super::difference::Regression;

@@ -94,7 +94,7 @@ impl RollState {
                 let node = culprit.as_ref().unwrap_or(&name);
                 let mut failure = failure_of(node, *act, what, message);
                 failure.log.clone_from(log);
-                if act.only_looks() && !failure.waits() {
+                if act.is_read_only() && !failure.waits() {
                     failure.causes = blame::of_gate(plan, &name, *act, &failure);
                 } else if *act == TurnAction::Activate && !failure.waits() {
                     failure.causes = blame::of_action(plan, &failure);
@@ -146,7 +146,7 @@ impl RollState {
         };
         let free = node
             .begun
-            .is_none_or(|before| before == act || before.only_looks());
+            .is_none_or(|before| before == act || before.is_read_only());
         let due = if self.is_going_back() {
             (act == TurnAction::Rollback && must_go_back(plan, self, name))
                 || node.begun == Some(act)
@@ -471,7 +471,7 @@ impl RollState {
         }
         for node in self.nodes.values_mut().filter(|node| !node.touched) {
             // Staging ends by itself, or is stopped with the roll.
-            node.begun = node.begun.filter(|act| !act.only_looks());
+            node.begun = node.begun.filter(|act| !act.is_read_only());
             node.phase = node.phase.min(TurnPhase::Ready);
         }
     }

@@ -224,7 +224,7 @@ impl TurnAction {
     }
 
     /// Only probes, so it can be stopped at any time.
-    pub fn only_looks(self) -> bool {
+    pub fn is_read_only(self) -> bool {
         matches!(self, Self::Before | Self::Gates | Self::Soak)
     }
 

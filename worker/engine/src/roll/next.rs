@@ -7,13 +7,14 @@ use std::collections::BTreeSet;
 use jiff::{SignedDuration, Timestamp};
 use windlass_model::gate::{Gate, Probe};
 use windlass_model::ids::NodeName;
+use windlass_model::model::OnFailure;
 use windlass_model::reason::RollbackReason;
 use windlass_model::release::ApplicationRoll;
 
 use super::event::{RollEvent, TurnAction};
 use super::state::{NodeRoll, RollState, TurnPhase};
 use super::step::{Hold, HoldPurpose, RollStep, WatchedGate, extend_seconds, turn_deadline};
-use crate::plan::{OnFailure, Plan, Turn};
+use crate::plan::{Plan, Turn};
 
 /// For how long a gate of a confirmed node may fail during the other nodes' turns. A service that
 /// restarts now and then must not undo the roll; one that stays down must.
@@ -287,7 +288,7 @@ fn back(plan: &Plan, state: &RollState, name: &NodeName, now: Timestamp) -> Opti
     // What was begun on the node must end before it can be undone.
     let begun = node
         .begun
-        .filter(|act| !act.only_looks() && !act.is_staging());
+        .filter(|act| !act.is_read_only() && !act.is_staging());
     if let Some(act) = begun {
         return Some(step(plan, state, turn, act, now));
     }

@@ -6,10 +6,11 @@ use jiff::Timestamp;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
+use windlass_model::model::OnNewerCommit;
 
 use super::event::{JournalEntry, TurnAction};
 use crate::outcome::{ConnectAttempts, RollFailure};
-use crate::plan::{OnNewerCommit, Plan};
+use crate::plan::Plan;
 
 /// An event that cannot have happened in this state: the journal is damaged, or the driver is
 /// wrong.

@@ -266,7 +266,7 @@ fn the_node_that_fails_goes_back_first_and_then_the_others() {
 fn with_stop_only_the_guilty_go_back() {
     for (culprit, kept) in [(None, vec![node("a")]), (Some(node("a")), vec![])] {
         let mut plan = plan();
-        plan.on_failure = crate::plan::OnFailure::Stop;
+        plan.on_failure = windlass_model::model::OnFailure::Stop;
         let mut roll = Roll::new(plan).staged();
         roll.turn_until("a", TurnAction::Gates);
         roll.turn_until_end("a");

@@ -28,7 +28,7 @@ pub use dead_address::DeadAddress;
 pub use explained::ExplainedFailure;
 pub use gate::GateFailure;
 pub use not_yet::NotYet;
-pub use probe::{NO_ANSWER, NO_ROUTE, ProbeFailure, REFUSED, UNREACHABLE};
+pub use probe::{NO_ANSWER, ProbeFailure, REFUSED};
 pub use review::ReviewBlock;
 pub use rollback::{BY_A_PERSON, RollbackReason};
 pub use route::UnnamedRoute;

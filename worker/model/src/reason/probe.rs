@@ -5,8 +5,8 @@ use std::fmt;
 /// How the result of a probe begins that got no answer from any service.
 pub const REFUSED: &str = "refused";
 pub const NO_ANSWER: &str = "no answer";
-pub const UNREACHABLE: &str = "the host cannot be reached";
-pub const NO_ROUTE: &str = "no route from this machine";
+const UNREACHABLE: &str = "the host cannot be reached";
+const NO_ROUTE: &str = "no route from this machine";
 const CERTIFICATE: &str = "certificate";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

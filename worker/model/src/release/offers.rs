@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::Location;
 use crate::ids::{ComponentName, NodeName};
-pub use crate::model::ports::{PortRange, Protocol};
+use crate::model::ports::{PortRange, Protocol};
 
 /// The name that stands for the machine itself where a network is named.
 pub const LOCAL: &str = "local";

@@ -5,13 +5,11 @@ use super::{Bundle, steps};
 use crate::ids::Digest;
 use crate::stored::release_digest;
 
-/// Identifies what a review can show of a bundle's files.
-pub type Reviewed = Digest;
-
 /// Identifies all that a review can show of a bundle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reviewable {
-    pub files: Reviewed,
+    /// Digest of the files alone.
+    pub files: Digest,
     /// Digest of the files with the nodes' commands and gates. `None` in a review by an older
     /// version.
     pub whole: Option<Digest>,
@@ -40,7 +38,7 @@ impl Reviewable {
 impl Bundle {
     /// The digest of all that a review shows, so without the contents of secret files. It is the
     /// same for a pull request that was rendered without the secrets and for what its merge rolls.
-    pub fn reviewed(&self) -> Reviewed {
+    pub fn reviewed(&self) -> Digest {
         let secret = Digest::of(b"secret");
         let releases = self.releases.iter().map(|(node, release)| {
             let mut files = release.meta.files.clone();

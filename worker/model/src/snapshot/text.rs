@@ -23,6 +23,12 @@ pub fn as_text(bytes: &[u8]) -> Cow<'_, [u8]> {
     Cow::Owned(with_lf(text))
 }
 
+/// The text without a byte order mark, and with its own line ends.
+pub fn decode(bytes: &[u8]) -> String {
+    let (decoded, ..) = UTF_8.decode(bytes);
+    decoded.trim_start_matches('\u{feff}').to_owned()
+}
+
 /// Stricter than Git, because a changed byte breaks a key or an image. A script is text in any
 /// encoding.
 fn is_text(bytes: &[u8]) -> bool {
@@ -109,6 +115,14 @@ mod tests {
             *as_text(b"#!/bin/sh\r\n# \xfc\r\n"),
             *b"#!/bin/sh\n# \xfc\n"
         );
+    }
+
+    #[test]
+    fn decoding_drops_the_mark_and_keeps_the_line_ends() {
+        let marked = "\u{feff}grüße\r\n";
+        let wide: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(decode(marked.as_bytes()), "grüße\r\n");
+        assert_eq!(decode(&wide), "grüße\r\n");
     }
 
     #[test]

@@ -1,7 +1,6 @@
 //! What the name of an image tells without a registry.
 
-use windlass_model::model::compose_syntax::ImageName;
-pub(crate) use windlass_model::model::compose_syntax::{is_backend, is_proxy};
+use windlass_model::model::compose_syntax::{ImageName, is_backend, is_proxy};
 
 pub(crate) fn is_reference(text: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);

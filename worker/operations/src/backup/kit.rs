@@ -12,7 +12,7 @@ use windlass_model::encrypted_secrets::path_of;
 use windlass_model::model::Model;
 use windlass_model::pin::CLUSTER;
 use windlass_model::secrets::SecretText;
-use windlass_model::snapshot::Snapshot;
+use windlass_model::snapshot::{Snapshot, decode};
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::kit_record::{self, KitSources, KitState};
@@ -139,7 +139,7 @@ pub(crate) fn text(
          RESTIC_REPOSITORY='{address}'\nRESTIC_PASSWORD='{}'\n{}\n",
         change.model()?.cluster.name,
         open(PASSWORD)?.reveal().trim(),
-        login.trim_start_matches('\u{feff}'),
+        decode(login.as_bytes()),
     )))
 }
 

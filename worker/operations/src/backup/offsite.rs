@@ -7,6 +7,7 @@ use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
 use windlass_model::model::is_system_path;
 use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::decode;
 
 use super::layout::OFFSITE;
 use crate::checkout::Checkout;
@@ -105,8 +106,8 @@ fn validate(credentials: &str) -> Result<()> {
 /// Each variable after its line's number, as the store's `offsite.py` reads them.
 pub(crate) fn environment(text: &str) -> Result<Vec<(u32, String, SecretText)>> {
     let (pattern, mut variables) = (Regex::new(VARIABLE)?, Vec::new());
-    let lines = text.trim_start_matches('\u{feff}').lines();
-    for (number, line) in (1_u32..).zip(lines.map(str::trim)) {
+    let text = decode(text.as_bytes());
+    for (number, line) in (1_u32..).zip(text.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
             continue;
         }

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Findings, Location};
 use windlass_model::model::Model;
+use windlass_model::model::selector::Selector;
 use windlass_model::pin::CLUSTER;
 use windlass_render::component::ORIGIN_FILE;
-use windlass_render::component::format::Selector;
 use windlass_report::report::message::Text;
 
 use super::catalog::{ComponentCatalog, FixKind};

@@ -12,9 +12,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::Digest;
+use windlass_model::model::selector::Selector;
 use windlass_model::pin::THIS_RELEASE;
 use windlass_model::yaml;
-use windlass_render::component::format::Selector;
 
 use super::files::{FolderFiles, without_tests};
 

@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 use windlass_adapters::node::Nodes;
 use windlass_adapters::ports::NodeWriter as _;
 use windlass_model::ids::NodeName;
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 const SCRIPT: &str = include_str!("../../node/drill.sh");
 const CALL_SECONDS: u32 = 60;

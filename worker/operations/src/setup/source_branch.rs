@@ -7,8 +7,8 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use windlass_model::model::compose_syntax::STORED_TREE;
+use windlass_model::model::follow_rule;
 use windlass_report::report::message::Step;
-use windlass_service::daemon::app_follow::rule;
 
 use super::git;
 use crate::shell_word::quoted;
@@ -26,7 +26,7 @@ pub(crate) fn install_hook(repo: &Path, remote: &str) -> Result<Option<Step>> {
         git::run(repo, &words).is_ok()
     };
     let has_sources = is_written(STORED_TREE);
-    if !has_sources && !is_written(rule::KEY) {
+    if !has_sources && !is_written(follow_rule::KEY) {
         return Ok(None);
     }
     let common = git::run(repo, &["rev-parse", "--git-common-dir"])?;

@@ -7,11 +7,12 @@ use windlass_model::collect::CollectMap as _;
 use windlass_model::finding::Location;
 use windlass_model::ids::{ComponentName, Digest, NodeName};
 use windlass_model::model::clauses::{Clause, single_path};
+use windlass_model::model::selector::Selector;
 use windlass_model::model::{Defined, Model, Node};
 use windlass_model::yaml::At;
 
 use super::actions::Action;
-use super::format::{Component, Selector};
+use super::format::Component;
 use super::gate_templates::GateTemplates;
 use super::secret_entry::SecretEntry;
 use super::variables::VarTypes;

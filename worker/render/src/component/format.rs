@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_model::ids::ComponentName;
 use windlass_model::model::clauses::{self, WrittenClauses};
+use windlass_model::model::selector::Selector;
 use windlass_model::yaml::At;
 
 use super::actions::{Action, CheckEntry, QuestionEntry};
@@ -18,8 +19,6 @@ use super::secret_entry::{self, SecretEntry};
 use super::task_entry::TaskEntry;
 use super::units::{self, UnitEntry};
 use crate::gates::{WatchEntry, WrittenGate};
-
-pub use windlass_model::model::selector::Selector;
 
 /// One system on the nodes: its files, checks, actions and gates.
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -13,8 +13,8 @@ use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
 use windlass_model::model::clauses::{self, WrittenClauses};
 use windlass_model::model::names::Label;
+use windlass_model::model::ports::PortRange;
 use windlass_model::model::selector::Selector;
-use windlass_model::release::PortRange;
 use windlass_model::yaml::At;
 
 use super::placed_value::PlacedValue;

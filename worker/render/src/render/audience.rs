@@ -7,13 +7,13 @@ use windlass_model::codes::{Code, definitions as codes};
 use windlass_model::finding::Finding;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
+use windlass_model::model::selector::Selector;
 use windlass_model::release::Audience;
 use windlass_model::yaml::{At, did_you_mean};
 
 use super::context::NodeScope;
 use super::values::{text, texts};
 use crate::component::Folder;
-use crate::component::format::Selector;
 use crate::component::offers::PortEntry;
 
 /// The audience, and the same for templates.

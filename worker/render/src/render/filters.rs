@@ -6,7 +6,8 @@ use std::net::IpAddr;
 
 use serde_json::json;
 use tera::{Kwargs, State, Tera, Value};
-use windlass_model::release::{PortRange, SERIAL_TOKEN};
+use windlass_model::model::ports::PortRange;
+use windlass_model::release::SERIAL_TOKEN;
 use windlass_model::shell::shell_quote;
 
 use super::network_filters;

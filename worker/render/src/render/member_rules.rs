@@ -3,13 +3,13 @@
 
 use windlass_model::codes::components as codes;
 use windlass_model::finding::{Finding, Location};
+use windlass_model::model::selector::Selector;
 use windlass_model::model::{Defined, Model, Node};
 use windlass_model::yaml::At;
 
 use super::inputs::Inputs;
 use crate::component::Folder;
 use crate::component::actions::Action;
-use crate::component::format::Selector;
 use crate::component::validate::is_template;
 
 pub(super) fn at_risk(inputs: &Inputs<'_>) -> Vec<Finding> {

@@ -87,4 +87,3 @@ pub use inputs::Inputs;
 pub use secret_holders::secret_holders;
 pub use typed_vars::{typed_model, variable_findings};
 pub use vars::var;
-pub use windlass_model::shell::shell_quote;

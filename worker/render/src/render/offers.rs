@@ -5,7 +5,8 @@ use tera::{Context, Value};
 use windlass_model::codes::definitions as codes;
 use windlass_model::finding::{Finding, Location};
 use windlass_model::model::clauses::single_path;
-use windlass_model::release::{Audience, LOCAL, OfferedPort, PortRange};
+use windlass_model::model::ports::PortRange;
+use windlass_model::release::{Audience, LOCAL, OfferedPort};
 use windlass_model::yaml::{At, did_you_mean};
 
 use super::context::{NodeScope, Scope, context_of};

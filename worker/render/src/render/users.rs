@@ -4,6 +4,7 @@
 use windlass_model::codes::definitions as codes;
 use windlass_model::finding::Finding;
 use windlass_model::secrets::is_stand_in;
+use windlass_model::snapshot::decode;
 
 use super::inputs::Inputs;
 
@@ -26,7 +27,8 @@ pub(super) fn unusable_users(inputs: &Inputs<'_>) -> Vec<Finding> {
 }
 
 fn problem(secret: &str) -> Option<String> {
-    let lines = (1..).zip(secret.trim_start_matches('\u{feff}').lines().map(str::trim));
+    let secret = decode(secret.as_bytes());
+    let lines = (1..).zip(secret.lines().map(str::trim));
     let mut lines = lines
         .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
         .peekable();

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_engine::observed::{DueMark, NodeState};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::ComponentName;
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::state::HealthState;
 

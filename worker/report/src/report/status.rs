@@ -13,7 +13,6 @@ pub use facts::{ClusterFacts, LastRoll, RolledBy};
 pub use held_commit::{HeldCommit, holders};
 pub use node_stand::is_stuck;
 pub use steps::stuck_steps;
-pub use windlass_model::reason::BY_A_PERSON;
 
 use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_model::ids::NodeName;

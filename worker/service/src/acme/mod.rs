@@ -53,7 +53,6 @@ pub(crate) use renewal_request::RenewalRequest;
 pub use resolver::{DnsLookup, Resolver};
 pub(crate) use roots::named as named_roots;
 pub(crate) use shared_orders::{OrderLock, SharedOrders};
-pub(crate) use windlass_adapters::secrets::x509::LeafCertificate;
 
 #[cfg(test)]
 pub(crate) mod tests;

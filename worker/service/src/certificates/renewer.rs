@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::secrets::repository::{self, DecryptedCache};
+use windlass_adapters::secrets::x509::LeafCertificate;
 use windlass_adapters::secrets::{self, Directories};
 use windlass_adapters::store::Store;
 use windlass_model::acme::due::directory;
@@ -28,8 +29,8 @@ use windlass_model::secrets::{RenderSecrets, SecretText};
 use windlass_model::snapshot::Snapshot;
 
 use crate::acme::{
-    AcmeCredentials, CaaMonitor, LeafCertificate, NoRenewalInfo, OrderResult, OrderRunner,
-    PublishIssued, RenewalInfo, named_roots,
+    AcmeCredentials, CaaMonitor, NoRenewalInfo, OrderResult, OrderRunner, PublishIssued,
+    RenewalInfo, named_roots,
 };
 use crate::certificates::{issued, rolled as rolled_commit};
 

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use windlass_adapters::ports::forge::ForgeKind;
 use windlass_model::model::git_address::is_near;
 use windlass_model::model::scalars::Seconds;
 use windlass_model::yaml::At;
+use windlass_report::preview::ForgeKind;
 
 /// The Git server's API, for pull request comments and commit statuses.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]

@@ -18,8 +18,9 @@ use super::waiting_roll::WaitingRoll;
 use crate::certificates::issued_event;
 use crate::deploy::drift::{DriftStatus, leaves_behind};
 use crate::deploy::fleet::Fleet;
-use crate::deploy::reconciler::{EventResult, Reconciler};
+use crate::deploy::reconciler::Reconciler;
 use crate::deploy::releases::cause_of;
+use crate::deploy::results::EventResult;
 use crate::pipeline::error::EventError;
 use crate::roll::progress::DeployProgress;
 

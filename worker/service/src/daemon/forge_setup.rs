@@ -2,8 +2,9 @@
 //! needs, and no more, and whether the webhook's deliveries arrive.
 
 use windlass_adapters::forge::ForgeClient;
-use windlass_adapters::ports::forge::{ForgeError, ForgeKind, ForgeReader as _, ForgeSetup as _};
+use windlass_adapters::ports::forge::{ForgeError, ForgeReader as _, ForgeSetup as _};
 use windlass_model::ids::ClusterName;
+use windlass_report::preview::ForgeKind;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::pull_requests::client;

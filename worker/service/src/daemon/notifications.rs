@@ -26,7 +26,7 @@ use crate::notify::notifier::Notifier;
 use crate::notify::sender::OutboxSender;
 use crate::notify::silence::SilenceTask;
 use crate::periodic::{PeriodicDriver, TaskSuccesses};
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 /// The mirror's note with the last commit whose targets could be used.
 const NOTE: &str = "notify";

@@ -11,7 +11,7 @@ use windlass_model::ids::ClusterName;
 use crate::overview::dead_events;
 use crate::periodic::PeriodicTask;
 use crate::roll::cluster_observation::ObservationCache;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 const TICK: Duration = Duration::from_secs(2);
 /// Between two counts at the broker.

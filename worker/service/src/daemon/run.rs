@@ -55,8 +55,8 @@ use crate::periodic::PeriodicDriver;
 use crate::pipeline::branch::Pipeline;
 use crate::pipeline::render_guard::RenderGuard;
 use crate::roll::live_status::LiveStatus;
-use crate::web::api::Api;
 use crate::web::ui::CommitSources;
+use crate::worker_state::Api;
 
 const LOCK_ATTEMPTS: u32 = 50;
 const LOCK_PAUSE: Duration = Duration::from_millis(100);

@@ -11,7 +11,7 @@ use crate::inbound::forge_webhooks::{Watch, WebhookContext};
 use crate::inbound::git_hook::Hook;
 use crate::inbound::server::Hooks;
 use crate::inbound::signature::WebhookSecrets;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 pub(super) fn build_webhooks(config: &Config, hook: &HookConfig, api: &Api) -> Hooks {
     let queue = &api.queue;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use windlass_adapters::git::mirror::BranchMove;
 use windlass_adapters::git::source::GitSource;
-use windlass_engine::plan::{OnNewerCommit, Plan};
+use windlass_engine::plan::Plan;
+use windlass_model::model::OnNewerCommit;
 
 use super::newer_commit::NewerCommitWatch;
 use crate::roll::RollSignals;

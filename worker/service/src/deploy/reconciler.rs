@@ -30,7 +30,7 @@ use crate::pipeline::error::EventError;
 use crate::roll::{Probes, RollPermit, traffic_gate};
 use crate::traffic::{SEARCHED_REPORTS, SiteVersions, site_history, site_versions};
 
-pub(crate) use super::results::EventResult;
+use super::results::EventResult;
 
 /// Everything that one cluster's deployments need.
 pub(crate) struct Reconciler<F> {

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use windlass_adapters::ports::NodeWriter;
+use windlass_adapters::secrets::x509::LeafCertificate;
 use windlass_adapters::secrets::{self, Directories};
 use windlass_engine::observed::{NodeObservation, NodeState, Observed};
 use windlass_model::acme::{Issued, desired};
@@ -20,7 +21,7 @@ use windlass_model::release::ReleaseMeta;
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
 
-use crate::acme::{CertificateFiles, LeafCertificate, OrderJournal, named_roots};
+use crate::acme::{CertificateFiles, OrderJournal, named_roots};
 use crate::pipeline::error::EventError;
 use crate::pipeline::prepare::RenderedCommit;
 

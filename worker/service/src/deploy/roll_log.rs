@@ -164,7 +164,7 @@ fn log_failure(plan: &Plan, event: &RollEvent) {
     };
     let (cluster, roll) = (&plan.cluster, generation(plan.fence));
     let (of, seen) = (culprit.as_ref().unwrap_or(node), short(message));
-    if act.only_looks() {
+    if act.is_read_only() {
         let gate = short(failure::gate_name(what, of));
         tracing::warn!(%cluster, roll, node = %of, gate, seen, "gate failed");
     } else {

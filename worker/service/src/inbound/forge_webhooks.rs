@@ -11,9 +11,9 @@ use axum::http::{HeaderMap, Request, StatusCode, header};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use windlass_adapters::ports::forge::ForgeKind;
 use windlass_adapters::queue::{Event, EventKind, EventQueue as _, Published, QueueBackend};
 use windlass_model::ids::ClusterName;
+use windlass_report::preview::ForgeKind;
 
 use super::body::{Reader, Reply, refuse};
 use super::delivery::{DeliveryEvent, Project, PullRequestRef};

@@ -5,7 +5,7 @@ use axum::http::Request;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::{Value, json};
 use sha2::Sha256;
-use windlass_adapters::ports::forge::ForgeKind;
+use windlass_report::preview::ForgeKind;
 
 /// Headers and body of a delivery, before it is signed.
 pub(super) struct Sent {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::routing::{get, post};
 use axum::{Router, middleware};
-use windlass_adapters::ports::forge::ForgeKind;
+use windlass_report::preview::ForgeKind;
 
 use super::acme_challenge;
 use super::commands::{self, CommandApi};
@@ -15,8 +15,9 @@ use super::git_hook::{self, Hook};
 use super::ui::{self, access::WebUiAccess};
 use crate::config::WebUiConfig;
 use crate::http01_tokens::Http01Tokens;
-use crate::web::api::{self, Api};
+use crate::web::api;
 use crate::web::{certificates, metrics, previews, summary};
+use crate::worker_state::Api;
 
 /// `proxy` may name who reads the web UI.
 pub(crate) fn router(

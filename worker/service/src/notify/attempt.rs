@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use reqwest::Url;
 use windlass_adapters::secrets::keys;
 use windlass_model::secrets::SecretText;
+use windlass_model::snapshot::decode;
 use windlass_report::report::escape::clean;
 
 use super::address;
@@ -55,7 +56,7 @@ impl SendOptions {
             Some(None) => return Err("the file is not a secret of the repository".to_owned()),
         };
         // Editors on Windows begin a file with a byte order mark.
-        Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
+        Ok(decode(text.as_bytes()).trim().to_owned())
     }
 }
 

@@ -36,11 +36,11 @@ struct Claim {
     change: NotificationChange,
     urgent: bool,
     time: Timestamp,
-    /// When the worker found the change. Earlier versions store neither this nor `undelivered`.
+    /// When the worker found the change. A stored claim may lack it.
     found: Option<Timestamp>,
     /// The notification's id, until the worker confirms its delivery.
     undelivered: Option<String>,
-    /// Until its end is delivered. Earlier versions drop it.
+    /// The alert, until its end is delivered.
     #[serde(default)]
     open: Option<WatchedAlert>,
 }

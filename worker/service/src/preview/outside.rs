@@ -12,7 +12,8 @@ use windlass_engine::effects::{self, PublicChange, SitePort};
 use windlass_engine::observed::Observed;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
-use windlass_model::release::{Bundle, Protocol};
+use windlass_model::model::ports::Protocol;
+use windlass_model::release::Bundle;
 
 /// As JSON. Further changes are left out, so that a pull request cannot fill the database.
 const MOST_BYTES: usize = 1 << 20;

@@ -6,8 +6,8 @@ use windlass_adapters::ports::NodeWriter;
 use windlass_model::ids::NodeName;
 use windlass_model::reason::CommandEnd;
 use windlass_model::release::{ReleaseMeta, ReleaseTask};
+use windlass_model::shell::shell_quote;
 use windlass_render::component::bind_arguments;
-use windlass_render::render::shell_quote;
 use windlass_report::health::HealthFacts;
 
 const SECONDS: u32 = 20;

@@ -11,8 +11,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Duration, timeout};
 use windlass_adapters::ports::{NodeWriter, Prober, SiteProber};
 use windlass_engine::probe::{ProbeError, verdict};
-use windlass_model::gate::{DnsExpect, Gate, Probe, ProbeResult, REFUSED};
+use windlass_model::gate::{DnsExpect, Gate, Probe, ProbeResult};
 use windlass_model::ids::NodeName;
+use windlass_model::reason::REFUSED;
 
 /// Includes a login over both hops.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);

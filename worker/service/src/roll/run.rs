@@ -61,8 +61,8 @@ pub(super) enum StopReason {
 }
 
 impl UnderWay {
-    fn only_looks(&self) -> bool {
-        self.act.is_none_or(TurnAction::only_looks)
+    fn is_read_only(&self) -> bool {
+        self.act.is_none_or(TurnAction::is_read_only)
     }
 }
 
@@ -194,7 +194,7 @@ where
 
     /// Whether the worker is to stop and no running step changes a node.
     fn can_hand_over(&self) -> bool {
-        let looks = self.busy.values().all(UnderWay::only_looks);
+        let looks = self.busy.values().all(UnderWay::is_read_only);
         self.signals.pause.is_cancelled() && looks && self.state.is_staged()
     }
 
@@ -222,7 +222,7 @@ where
             of_node.any(|step| step.act() == act)
         };
         self.busy.retain(|node, under_way| {
-            let keep = !under_way.only_looks() || needed(node, under_way.act);
+            let keep = !under_way.is_read_only() || needed(node, under_way.act);
             if !keep {
                 under_way.task.abort();
             }

@@ -18,7 +18,7 @@ use windlass_report::report::public::{Public, public_reason};
 
 use super::reader::HttpReader;
 use crate::roll::live_status::LiveRoll;
-pub(crate) use crate::worker_state::Api;
+use crate::worker_state::Api;
 
 const DEFAULT_LIMIT: u32 = 50;
 const MAX_LIMIT: u32 = 500;

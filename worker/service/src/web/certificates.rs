@@ -11,8 +11,9 @@ use windlass_model::acme::ServedStatus;
 use windlass_model::acme::served::Served;
 use windlass_model::ids::{ClusterName, NodeName};
 
-use super::api::{Api, missing};
+use super::api::missing;
 use crate::certificates::{CertificateStatus, CertificateView, StatusCache};
+use crate::worker_state::Api;
 
 pub(crate) async fn of_cluster(State(api): State<Arc<Api>>, Path(name): Path<String>) -> Response {
     let found = api.clusters.get(name.as_str());

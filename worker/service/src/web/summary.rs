@@ -13,11 +13,12 @@ use windlass_model::ids::ClusterName;
 use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::Text;
 
-use super::api::{Api, failed, missing};
+use super::api::{failed, missing};
 use super::reader::HttpReader;
 use crate::overview::ClusterOverview;
 use crate::overview::headline::{StateMark, headline};
 use crate::overview::of_services::days_left;
+use crate::worker_state::Api;
 
 /// All clusters together, or the one that was asked for.
 #[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]

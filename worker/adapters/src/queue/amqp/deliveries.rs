@@ -78,7 +78,9 @@ impl<D: Clone> DeliveryBuffer<D> {
             known.renewed = false;
             return known.delivery.replace(delivery);
         }
-        if event.kind.is_one_look() && self.waiting.iter().any(|known| same_look(known, &event)) {
+        if event.kind.drops_duplicates()
+            && self.waiting.iter().any(|known| is_duplicate(known, &event))
+        {
             return Some(delivery);
         }
         self.waiting.push(Entry {
@@ -209,7 +211,7 @@ fn entries<D>(held: &mut [Held<D>]) -> impl Iterator<Item = &mut Entry<D>> {
 }
 
 /// Checking twice for the same reason finds nothing new.
-fn same_look<D>(known: &Entry<D>, event: &Event) -> bool {
+fn is_duplicate<D>(known: &Entry<D>, event: &Event) -> bool {
     let known = &known.event;
     (known.kind, &known.subject, &known.data) == (event.kind, &event.subject, &event.data)
 }
@@ -380,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_begins_goes_back_and_the_same_look_waits_once() {
+    fn what_nobody_begins_goes_back_and_a_duplicate_waits_once() {
         let mut buffer = DeliveryBuffer::default();
         let request = |id: &str, number: u64| {
             event(EventKind::PullRequest, id).with(serde_json::json!({"request": number}))

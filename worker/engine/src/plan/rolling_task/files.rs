@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use windlass_model::ids::NodeName;
 use windlass_model::release::{Command, ReleaseMeta};
+use windlass_model::shell::shell_quote;
 use windlass_render::component::bind_arguments;
-use windlass_render::render::shell_quote;
 
 #[derive(Debug, Clone, Default)]
 pub struct RollingRequest {

@@ -1,12 +1,12 @@
 //! Rolls in which `b` and `c` are behind jump nodes, and gates that another node probes.
 
 use windlass_model::gate::{Gate, Probe};
-use windlass_model::model::{example, load};
+use windlass_model::model::{OnFailure, OnNewerCommit, example, load};
 
 use super::*;
 use crate::members::Machines;
 use crate::observed::NodeObservation;
-use crate::plan::{OnFailure, OnNewerCommit, Outline};
+use crate::plan::Outline;
 
 /// All of `a` to `d` have a turn, with these gates.
 fn fixture(gates: &[Gate]) -> PlanFixture {

@@ -133,7 +133,7 @@ impl Search {
     fn go_on(&mut self) {
         let steps = next(&self.plan, &self.state, self.now);
         self.running.retain(|run| {
-            let looks = run.act().is_none_or(TurnAction::only_looks);
+            let looks = run.act().is_none_or(TurnAction::is_read_only);
             !looks
                 || steps
                     .iter()
@@ -231,7 +231,7 @@ impl Search {
             let fate = turn_record_status(&sim.state, 7, &holder, &token);
             return RollEvent::Learned { node, fate };
         };
-        if act.only_looks() {
+        if act.is_read_only() {
             if choice < 200 {
                 return RollEvent::done(node, act);
             }

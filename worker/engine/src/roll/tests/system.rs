@@ -353,7 +353,7 @@ impl Net {
             return Ok((case.look(plan, precheck), false));
         }
         let node = step.node().unwrap().clone();
-        if let Some(act) = step.act().filter(|act| act.only_looks()) {
+        if let Some(act) = step.act().filter(|act| act.is_read_only()) {
             let breaks = case.broken && node.as_str() == "b" && act == TurnAction::Gates;
             let event = if breaks {
                 failed(&node, act, None)

@@ -13,6 +13,7 @@ use super::units::normalized;
 use crate::codes::definitions as codes;
 use crate::ids::{Digest, is_full_commit};
 use crate::model::files::{POINTER, is_taken, pointer};
+use crate::snapshot::decode;
 use crate::yaml::At;
 
 /// Begins the URL of sources in the cluster's own repository: `tree://TREE#COMMIT:FOLDER`. The commit
@@ -182,7 +183,7 @@ fn ignore_rules(
         .or_else(|| snapshot.file(&format!("{root}/.dockerignore")))
         .unwrap_or_default();
     reader.charge(bytes.len())?;
-    let rules = DockerIgnore::new(&String::from_utf8_lossy(bytes));
+    let rules = DockerIgnore::new(&decode(bytes));
     if rules.is_none() {
         let message = "its `.dockerignore` has a malformed pattern, or more than 1000";
         let hint = "close each `[`, or write it as `\\[`";

@@ -16,8 +16,8 @@ pub struct DockerIgnore {
 impl DockerIgnore {
     /// `None` if a pattern is malformed, or there are too many.
     pub fn new(text: &str) -> Option<Self> {
-        let lines = text.trim_start_matches('\u{feff}').lines();
-        let rules = lines
+        let rules = text
+            .lines()
             .filter(|line| !line.starts_with('#'))
             .filter_map(|line| {
                 let exception = line.trim().strip_prefix('!');

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 use git2::{Oid, Repository};
-use windlass_model::model::compose_syntax::COMPOSE_FILES;
+use windlass_model::model::compose_syntax::{COMPOSE_FILES, is_backend};
 use windlass_model::model::stack::{ServiceKind, Stack};
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Text};
@@ -16,7 +16,6 @@ use super::delivery::{AppEdit, existing};
 use crate::app::compose::env_file::EnvFile;
 use crate::app::compose::file::{ComposeFile, RELEASE_KEYS, is_built, literal};
 use crate::app::compose::stack_files::ReleasedStack;
-use crate::app::image;
 use crate::app::names::normalized;
 use crate::app::source::paths::{self, PathUse};
 use crate::component_need::ComponentNeed;
@@ -288,7 +287,7 @@ impl StackVersion {
             // An older database may be unable to read its files.
             let origin = compose
                 .origin(&service)
-                .filter(|it| is_built(&service) || !image::is_backend(it));
+                .filter(|it| is_built(&service) || !is_backend(it));
             origins.extend(origin.map(|origin| (name, origin)));
         }
         Ok(Self {

@@ -1,9 +1,9 @@
 //! Applies the changes between two versions of an application's Compose file to its stack, key by key.
 
 use serde_json::{Map, Value, json};
+use windlass_model::model::compose_syntax::is_backend;
 
 use super::document::pairs;
-use crate::app::image::is_backend;
 
 /// Lists whose items are independent of each other.
 const SETS: [&str; 8] = [

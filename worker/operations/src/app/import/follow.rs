@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
+use windlass_model::model::follow_rule::{self, FollowRule, KEY};
+use windlass_model::model::git_address::fetch_url;
 use windlass_report::report::message::Text;
-use windlass_service::daemon::app_follow::rule::{self, KEY};
 
 use super::state::StackImport;
 use crate::app::compose::file::{ComposeFile, is_built, list, map};
@@ -82,9 +83,9 @@ pub(super) fn record(
             .notes
             .push("The worker releases each new digest of the image's tag.".into());
     }
-    let rules = rule::of_stack(&import.proposal.app.name, "compose.yaml", &compose.text)?;
+    let rules = follow_rule::of_stack(&import.proposal.app.name, "compose.yaml", &compose.text)?;
     ensure!(!rules.is_empty(), "--follow needs an image with a tag");
-    for followed in rules.iter().filter_map(rule::FollowRule::branch) {
+    for followed in rules.iter().filter_map(FollowRule::branch) {
         let warning = follow_address::try_as_worker(session, followed, options.token.as_ref())?;
         import.warnings.extend(warning);
     }
@@ -106,8 +107,7 @@ fn follow_branch(
         None => upstream(&source.root)?,
     };
     // The URL is not quoted, because it may hold a password.
-    let derived =
-        rule::fetch_url(&url).context("--follow needs an HTTPS or SSH URL without a login")?;
+    let derived = fetch_url(&url).context("--follow needs an HTTPS or SSH URL without a login")?;
     let resolved = follow_address::behind_alias(&source.root, &url).filter(|it| *it != derived);
     let mut keys = vec![("branch", scalar(&branch))];
     keys.extend(resolved.as_deref().map(|url| ("url", scalar(url))));
@@ -146,7 +146,7 @@ fn submodules(root: &Path) -> Result<Option<String>> {
         root,
         &["submodule", "--quiet", "foreach", "--recursive", each],
     )?;
-    let fetched = urls.lines().filter_map(rule::fetch_url);
+    let fetched = urls.lines().filter_map(fetch_url);
     Ok((!urls.is_empty()).then(|| list(fetched.map(|url| scalar(&url)))))
 }
 

@@ -4,14 +4,16 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
 use windlass_model::collect::prefer;
-use windlass_model::model::compose_syntax::{ImageName, unportable, variables_in};
+use windlass_model::model::compose_syntax::{
+    ImageName, is_backend, is_proxy, unportable, variables_in,
+};
 
 use super::frameworks::code;
 use super::project_service::ProjectService;
 use super::{AppProject, AppProposal, further_sites, mounts, site_port};
 use crate::app::compose::file::{dependencies, flow, items};
 use crate::app::compose::ports;
-use crate::app::image::{is_backend, is_background, is_companion, is_proxy};
+use crate::app::image::{is_background, is_companion};
 use crate::app::source::folder::listed;
 use crate::app::source::given::AppSource;
 use crate::app::source::locate::DEVELOPMENT;

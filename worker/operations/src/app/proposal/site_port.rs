@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail};
 use windlass_model::collect::prefer;
+use windlass_model::model::compose_syntax::{is_backend, is_proxy};
 
 use super::frameworks::Topic;
 use super::missing::MissingAnswer;
@@ -10,7 +11,7 @@ use super::{AppProject, AppProposal};
 use crate::app::compose::file::{dependencies, items};
 use crate::app::compose::ports;
 use crate::app::compose::ports::tcp_port;
-use crate::app::image::{is_backend, is_background, is_companion, is_proxy};
+use crate::app::image::{is_background, is_companion};
 use crate::app::platform::{Declared, command};
 use crate::app::source::given::AppSource;
 use crate::app::words::{find, has_word};

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use windlass_model::model::compose_syntax::COMPOSE_FILES;
+use windlass_model::model::compose_syntax::{COMPOSE_FILES, is_backend};
 use windlass_model::yaml::Written;
 
 use super::folder::{listed, read_text, untracked};
 use super::{dockerfile, paths};
 use crate::app::compose::file::{items, leaves};
-use crate::app::image::{is_backend, is_companion, is_tool};
+use crate::app::image::{is_companion, is_tool};
 use crate::app::names::{file_name, folder_of, is_dockerfile, is_yaml};
 use crate::app::words::{has_word, is_match};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, anyhow};
-use windlass_model::model::compose_syntax::{COMPOSE_FILES, variables_in};
+use windlass_model::model::compose_syntax::{COMPOSE_FILES, is_backend, variables_in};
 use windlass_model::yaml::Written;
 
 use super::copy::FolderCopy;
@@ -17,7 +17,6 @@ use crate::app::compose::file::{
     ComposeFile, EnvironmentEntry, context, flow, items, leaves, list, literal, short_or,
 };
 use crate::app::compose::variables::bare_arguments;
-use crate::app::image::is_backend;
 use crate::app::names::{file_name, folder_of, is_yaml};
 
 #[derive(PartialEq, Eq)]

@@ -3,13 +3,14 @@
 use std::os::unix::fs::PermissionsExt as _;
 
 use jiff::Timestamp;
+use windlass_adapters::secrets::x509::LeafCertificate;
 use windlass_model::acme::{Due, DueReason, OrderHistory, due};
 use windlass_model::model::KeyType;
 use windlass_model::secrets::SecretText;
 
 use super::fixture::AcmeFixture;
 use super::pebble::{EAB_KEY, Options};
-use crate::acme::{LeafCertificate, OrderResult};
+use crate::acme::OrderResult;
 
 #[tokio::test]
 async fn a_first_certificate_and_its_renewal() {

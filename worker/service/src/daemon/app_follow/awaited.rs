@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use windlass_engine::follower::ReleaseOutcome;
+use windlass_model::model::follow_rule::{self, FollowRule};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::message::Message;
 
@@ -13,7 +14,6 @@ use super::context::FollowContext;
 use super::obstacles::ReleaseDelay;
 use super::peers::source_key;
 use super::problem::FollowProblem;
-use super::rule::{self, FollowRule};
 use super::servers::{RequestLimit, ServerInterface};
 use super::upstream::SourceAccess;
 use super::{history, outcome, settings};
@@ -112,7 +112,7 @@ impl AwaitedCommit {
     async fn read(&mut self, head: &str) -> Result<CommitStanding, FollowProblem> {
         let (context, commit) = (Arc::clone(&self.context), self.commit.clone());
         let snapshot = self.snapshot(head).await?;
-        let rules = rule::all(&snapshot).remove(&self.rule.stack);
+        let rules = follow_rule::all(&snapshot).remove(&self.rule.stack);
         let mut rules = rules.into_iter().flatten().flatten();
         let Some(rule) = rules.find(|rule| rule.branch().is_some()) else {
             return Ok(CommitStanding::Elsewhere);

@@ -12,13 +12,13 @@ use windlass_engine::follower::{
     AppFollower, FollowAnswer, FollowEffect, FollowFault, FollowFaultKind, FollowSettings,
     ReleaseStage,
 };
+use windlass_model::model::follow_rule::FollowRule;
 use windlass_model::snapshot::Snapshot;
 
 use super::context::FollowContext;
 use super::forge::ApplicationForge;
 use super::order::REBUILD_MARK;
 use super::problem::FollowProblem;
-use super::rule::FollowRule;
 use super::servers::{RequestLimit, ServerInterface};
 use super::upstream::SourceAccess;
 use super::waiting::FollowWaiter;

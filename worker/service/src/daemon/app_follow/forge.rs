@@ -4,14 +4,13 @@ use std::path::Path;
 
 use anyhow::Result;
 use windlass_adapters::forge::{ForgeAddress, ForgeClient};
-use windlass_adapters::ports::forge::{ForgeError, ForgeKind, ForgeReader as _, ForgeWriter as _};
+use windlass_adapters::ports::forge::{ForgeError, ForgeReader as _, ForgeWriter as _};
 use windlass_engine::follower::{ReleaseOutcome, ReleaseStage};
-use windlass_model::model::git_address::is_near;
-use windlass_report::preview::{CommitState, CommitStatus};
+use windlass_model::model::follow_rule::FollowedBranch;
+use windlass_model::model::git_address::{is_near, server_of};
+use windlass_report::preview::{CommitState, CommitStatus, ForgeKind};
 
 use super::context::FollowContext;
-use super::order::server_of;
-use super::rule::FollowedBranch;
 use crate::overview::paths;
 
 pub(super) struct ApplicationForge {

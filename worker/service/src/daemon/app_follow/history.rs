@@ -6,10 +6,10 @@ use std::time::Duration;
 use anyhow::Result;
 use jiff::Timestamp;
 use windlass_engine::follower::LatestRelease;
+use windlass_model::model::follow_rule::{FollowRule, FollowedSource};
 
 use super::context::{FollowContext, absolute, isolated, printed};
 use super::order::{COMPOSE_TRAILER, RELEASE_TRAILER};
-use super::rule::{FollowRule, FollowedSource};
 
 /// The worker's last release by this rule.
 pub(super) async fn latest(

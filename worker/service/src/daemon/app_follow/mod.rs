@@ -18,5 +18,3 @@ mod settings;
 pub(super) mod task;
 mod upstream;
 mod waiting;
-
-pub use windlass_model::model::follow_rule as rule;

@@ -4,9 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use windlass_adapters::git::transport::{GitAccess, GitSettings};
-pub(super) use windlass_model::model::git_address::server_of;
-
-use super::rule::FollowRule;
+use windlass_model::model::follow_rule::FollowRule;
 
 pub const COMMAND: &str = "release-followed";
 /// Followed by the stack and the version.

@@ -7,9 +7,9 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use windlass_engine::follower::{PolledSource, Pollers, REPORT_INTERVAL};
 use windlass_model::ids::{ClusterName, Digest};
+use windlass_model::model::follow_rule::FollowRule;
 
 use super::obstacles::FollowObstacles;
-use super::rule::FollowRule;
 use crate::config::Config;
 use crate::daemon::queues;
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use windlass_adapters::ports::forge::ForgeError;
 use windlass_engine::follower::{CiHold, CiVerdict, FollowFaultKind};
+use windlass_model::model::follow_rule::InvalidFollowRule;
 use windlass_report::report::message::{Level, Message, Step, Text};
 
 use super::order::ReleaseFailure;
-use super::rule::InvalidFollowRule;
 
 const MOST_LINES: usize = 8;
 /// After a refusal that states no wait, as GitHub advises.

@@ -5,12 +5,12 @@ use std::fs;
 use anyhow::Result;
 use windlass_adapters::git::remote::access_to;
 use windlass_adapters::git::transport::GitSettings;
+use windlass_model::model::follow_rule::{self, FollowRule};
 
 use super::context::{FollowContext, absolute, isolated, printed};
 use super::history;
 use super::order::{COMMAND, ReleaseFailure, ReleaseOrder, ReleaseTarget};
 use super::problem::FollowProblem;
-use super::rule::{self, FollowRule};
 use super::upstream::SourceAccess;
 use crate::daemon::certificates::remote_of;
 
@@ -42,7 +42,7 @@ async fn base_for(
 ) -> Result<Option<String>> {
     let source = &context.deployer.reconciler.pipeline.source;
     let base = source.fetch_once().await?;
-    let rules = rule::all(&source.snapshot(&base).await?).remove(&rule.stack);
+    let rules = follow_rule::all(&source.snapshot(&base).await?).remove(&rule.stack);
     let is_current = matches!(rules, Some(Ok(rules)) if rules.contains(rule));
     let is_due = is_current && !history::has(context, &base, rule, version).await?;
     Ok(is_due.then_some(base))

@@ -5,10 +5,8 @@ use std::time::Duration;
 use windlass_adapters::registry::is_docker_hub;
 use windlass_engine::follower::FollowSettings;
 use windlass_model::model::compose_syntax::ImageName;
-use windlass_model::model::git_address::is_near;
-
-use super::order::server_of;
-use super::rule::{FollowRule, FollowedSource};
+use windlass_model::model::follow_rule::{FollowRule, FollowedSource};
+use windlass_model::model::git_address::{is_near, server_of};
 
 const BRANCH: Duration = Duration::from_secs(10);
 /// More branches at one server share its limit. A poll is two requests, so these make 2,160 an

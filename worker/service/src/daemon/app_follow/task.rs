@@ -7,13 +7,13 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
+use windlass_model::model::follow_rule::{self, FollowRule, FollowedSource};
 use windlass_model::snapshot::Snapshot;
 
 use super::context::FollowContext;
 use super::follower::SourceFollower;
 use super::obstacles::FollowObstacles;
 use super::problem::FollowProblem;
-use super::rule::{self, FollowRule, FollowedSource};
 use super::settings;
 use crate::periodic::PeriodicTask;
 
@@ -126,7 +126,7 @@ impl AppFollowTask {
 /// Where signatures are required, no rule is followed: an unsigned commit could send a secret anywhere.
 fn named_rules(snapshot: &Snapshot, needs_signatures: bool) -> Rules {
     let mut named = Vec::new();
-    for (stack, rules) in rule::all(snapshot) {
+    for (stack, rules) in follow_rule::all(snapshot) {
         match rules {
             Err(mistake) => named.push((stack, Err(FollowProblem::Invalid(mistake)))),
             Ok(rules) if needs_signatures && !rules.is_empty() => {

@@ -12,6 +12,7 @@ use windlass_adapters::registry::{RegistryTag, RegistryThrottle};
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets;
 use windlass_model::model::compose_syntax::ImageName;
+use windlass_model::model::follow_rule::{FollowRule, FollowedBranch, FollowedRef, FollowedSource};
 use windlass_model::model::git_address::is_same_server;
 use windlass_model::secrets::SecretText;
 use windlass_model::snapshot::Snapshot;
@@ -21,7 +22,6 @@ use super::context::{FollowContext, absolute};
 use super::forge::ApplicationForge;
 use super::platforms;
 use super::problem::FollowProblem;
-use super::rule::{FollowRule, FollowedBranch, FollowedRef, FollowedSource};
 
 pub(super) struct SourceAccess {
     context: Arc<FollowContext>,

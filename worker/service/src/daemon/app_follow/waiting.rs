@@ -8,13 +8,13 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use windlass_engine::follower::{CiHold, FollowAlert, PolledSource};
+use windlass_model::model::follow_rule::FollowRule;
 use windlass_model::snapshot::Snapshot;
 
 use super::context::FollowContext;
 use super::obstacles::FollowObstacles;
 use super::peers::source_key;
 use super::problem::FollowProblem;
-use super::rule::FollowRule;
 
 /// The time between two checks of the other workers' reports.
 const PEER_CHECK: Duration = Duration::from_secs(1);

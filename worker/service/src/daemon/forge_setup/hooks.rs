@@ -6,10 +6,10 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use windlass_adapters::forge::ForgeClient;
 use windlass_adapters::ports::forge::{
-    ForgeError, ForgeKind, ForgeReader as _, ForgeSetup as _, ForgeWriter as _, TestDelivery,
-    Webhook,
+    ForgeError, ForgeReader as _, ForgeSetup as _, ForgeWriter as _, TestDelivery, Webhook,
 };
 use windlass_model::ids::ClusterName;
+use windlass_report::preview::ForgeKind;
 use windlass_report::report::message::{Step, Text};
 
 use super::remarks::SetupRemarks;

@@ -58,7 +58,6 @@ impl Paper {
             branch: "main".to_owned(),
             reference: format!("refs/heads/request-{number}"),
             author: account("alice"),
-            foreign: false,
             stage: PullRequestState::Open,
         };
         self.sheet().pull_requests.insert(number, request);

@@ -12,7 +12,8 @@ use windlass_adapters::store::reports::Report;
 
 use super::fake_nodes::Memory;
 use super::fixture::{DeployFixture, commit};
-use crate::deploy::reconciler::{EventResult, Reconciler};
+use crate::deploy::reconciler::Reconciler;
+use crate::deploy::results::EventResult;
 
 pub(super) struct Pair {
     pub(super) world: DeployFixture,

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use windlass_adapters::queue::EventKind;
+use windlass_adapters::secrets::x509::LeafCertificate;
 use windlass_adapters::store::Store;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::releases::RollCause;
@@ -17,7 +18,7 @@ use windlass_model::secrets::SecretText;
 
 use super::fixture::{CLUSTER, DeployFixture};
 use crate::acme::tests::shared_orders::Kept;
-use crate::acme::{CertificateFiles, LeafCertificate, OrderJournal, SharedOrders};
+use crate::acme::{CertificateFiles, OrderJournal, SharedOrders};
 use crate::deploy::active_roll::RollMode;
 use crate::pipeline::error::EventError;
 

@@ -131,7 +131,7 @@ async fn two_that_begin_a_comment_at_once_end_with_one() {
 }
 
 #[tokio::test]
-async fn a_look_that_is_not_of_what_the_forge_has_now_is_not_told() {
+async fn a_preview_of_an_outdated_commit_is_not_published() {
     let (world, paper) = (DeployFixture::new(), Paper::default());
     let base = world.git(&["rev-parse", "HEAD"]);
     paper.open(REQUEST, HEAD);

@@ -18,9 +18,9 @@ use super::deed::Consent;
 use super::origin::FormReader;
 use super::proposal::{Button, ButtonTarget, Proposal};
 use super::sign_in;
-use crate::web::api::Api;
 use crate::web::ui::html::sentence;
 use crate::web::ui::layout::{Frame, HEADERS, Template, Visitor, failed, respond};
+use crate::worker_state::Api;
 
 static VIEW: Template = Template::new(include_str!("confirm.html"));
 

@@ -12,7 +12,7 @@ use windlass_adapters::store::holds::BranchHold;
 use windlass_model::ids::ClusterName;
 use windlass_model::model::names::Label;
 
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 #[derive(Debug)]
 pub(super) enum Deed {

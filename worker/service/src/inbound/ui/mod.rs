@@ -15,8 +15,8 @@ use axum::http::header::CONTENT_TYPE;
 use axum::routing::get;
 use axum::{Router, middleware};
 
-use crate::web::api::Api;
 use crate::web::ui::{self, layout};
+use crate::worker_state::Api;
 use access::WebUiAccess;
 use guard::Guard;
 

@@ -13,7 +13,7 @@ use windlass_report::report::message::Text;
 use windlass_report::report::rollback::TakenCommit;
 
 use super::deed::Deed;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 /// As many as the API lists.
 const MOST_DEAD: u32 = 1000;

@@ -16,7 +16,7 @@ use crate::certificates::fixture::defined;
 use crate::certificates::view::CertificateSource;
 use crate::certificates::view::DueView;
 use crate::certificates::{CertificateStatus, CertificateView};
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 fn certificate(name: &str, origin: CertificateSource) -> CertificateView {
     CertificateView {

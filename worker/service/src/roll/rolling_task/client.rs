@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use windlass_adapters::ports::{NodeError, NodeWriter};
 use windlass_engine::plan::rolling_task::{Obstacle, RollingRecord};
 use windlass_model::ids::NodeName;
-use windlass_render::render::shell_quote;
+use windlass_model::shell::shell_quote;
 
 use super::outcome::RollingError;
 

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use windlass_engine::observed::TurnRecordPhase;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{OnFailure, OnNewerCommit};
 use windlass_model::gate::Probe;
+use windlass_model::model::{OnFailure, OnNewerCommit};
 
 use super::fixture::{RollFixture, node};
 use super::node::Fault;

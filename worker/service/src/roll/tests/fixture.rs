@@ -12,13 +12,12 @@ use tokio_util::sync::CancellationToken;
 use windlass_adapters::store::{Store, StoreError};
 use windlass_engine::observed::{HeldAddresses, NodeState, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{
-    KnownGates, OnFailure, OnNewerCommit, Plan, PostponedSoaks, Timing, Turn,
-};
+use windlass_engine::plan::{KnownGates, Plan, PostponedSoaks, Timing, Turn};
 use windlass_engine::roll::JournalEntry;
 use windlass_model::finding::Findings;
 use windlass_model::gate::{Gate, GateScope, HttpLeeway, HttpProbe, Probe, WatchOptions};
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName};
+use windlass_model::model::{OnFailure, OnNewerCommit};
 use windlass_model::release::{
     Bundle, Command, FormatVersion, Release, ReleaseComponent, ReleaseMeta,
 };

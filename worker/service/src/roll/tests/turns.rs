@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use tokio::time::{Duration, sleep};
 use windlass_engine::outcome::Outcome;
-use windlass_engine::plan::{OnFailure, OnNewerCommit};
+use windlass_model::model::{OnFailure, OnNewerCommit};
 
 use super::fixture::node;
 use super::node::Fault;

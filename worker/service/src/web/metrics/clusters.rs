@@ -7,7 +7,7 @@ use super::exposition::Family;
 use super::nodes;
 use crate::overview::ClusterOverview;
 use crate::overview::alert_class::AlertClass;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 pub(super) async fn write(text: &mut String, api: &Api) -> anyhow::Result<()> {
     let help = "Whether a roll is in progress at this worker.";

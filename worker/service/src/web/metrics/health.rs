@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use windlass_report::health::HealthState;
 
 use super::exposition::Family;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 pub(super) fn write(text: &mut String, api: &Api) {
     let checks = api.clusters.iter().filter_map(|cluster| {

@@ -18,8 +18,8 @@ use axum::response::{IntoResponse, Response};
 use windlass_adapters::queue::{EventQueue as _, Figures, QueueFigures};
 use windlass_adapters::store::{Store, StoreError};
 
-use super::api::Api;
 use super::certificates;
+use crate::worker_state::Api;
 use exposition::Family;
 
 const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";

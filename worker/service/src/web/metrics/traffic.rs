@@ -4,7 +4,7 @@ use windlass_adapters::store::StoreError;
 use windlass_engine::traffic::DURATION_BOUNDS;
 
 use super::exposition::Family;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 pub(super) async fn write(text: &mut String, api: &Api) -> Result<(), StoreError> {
     let mut sites = Vec::new();

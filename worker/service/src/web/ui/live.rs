@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
 use super::layout::HEADERS;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 const SCRIPT: &str = include_str!("page.js");
 const TICK: Duration = Duration::from_millis(500);

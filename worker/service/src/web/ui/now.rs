@@ -23,7 +23,7 @@ use super::view::{PageView, digits, menu};
 use super::{certificates, delivery, grid, node, roll, traffic, waiting};
 use crate::overview::headline::{StateMark, headline};
 use crate::roll::observation_details::RollbackTurn;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 static NOW: Template = Template::new(include_str!("now.html"));
 static START: Template = Template::new(include_str!("start.html"));

@@ -18,7 +18,7 @@ use super::html::{encoded, escaped, sentence_for};
 use super::layout::{self, Frame, Menu, Visitor};
 use crate::overview::ClusterOverview;
 use crate::overview::known::KnownCluster;
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 /// Of a table; the rest is on further pages.
 pub(super) const MOST_ROWS: usize = 200;

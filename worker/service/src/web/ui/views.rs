@@ -9,7 +9,7 @@ use super::{
     certificates, difference, history, live, logs, node, now, releases, roll, sites, traffic,
     waiting,
 };
-use crate::web::api::Api;
+use crate::worker_state::Api;
 
 /// Each request needs a `Visitor` among its extensions.
 pub(crate) fn router(api: Arc<Api>) -> Router {

@@ -8,7 +8,8 @@ use anyhow::{Context as _, Result, ensure};
 use git2::{ObjectType, Oid, Repository};
 use windlass_adapters::git::stored_sources::{MOST_BYTES, MOST_FILES};
 use windlass_adapters::git::transport::GitAccess;
-use windlass_service::daemon::app_follow::rule::{FollowedBranch, fetch_url};
+use windlass_model::model::follow_rule::FollowedBranch;
+use windlass_model::model::git_address::fetch_url;
 
 use crate::setup::git;
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
+use windlass_model::model::follow_rule::{FollowRule, FollowedSource, tagged};
 use windlass_report::report::message::Text;
-use windlass_service::daemon::app_follow::rule::{FollowRule, FollowedSource, tagged};
 
 use crate::app::commands::debug_mode;
 use crate::app::compose::file::is_built;

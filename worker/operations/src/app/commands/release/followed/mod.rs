@@ -11,10 +11,10 @@ mod newest_tests;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
+use windlass_model::model::follow_rule::FollowedSource;
 use windlass_service::daemon::app_follow::order::{
     COMPOSE_TRAILER, RELEASE_TRAILER, ReleaseFailure, ReleaseOrder,
 };
-use windlass_service::daemon::app_follow::rule::FollowedSource;
 
 use crate::Exit;
 use crate::app::compose::stack_files::ReleasedStack;

@@ -9,10 +9,8 @@ use windlass_adapters::registry::RegistryTag;
 use windlass_adapters::secrets::age;
 use windlass_model::encrypted_secrets::path_of;
 use windlass_model::model::compose_syntax::ImageName;
+use windlass_model::model::follow_rule::{self, FollowRule, FollowedBranch, FollowedSource};
 use windlass_report::report::escape::clean_lines;
-use windlass_service::daemon::app_follow::rule::{
-    self, FollowRule, FollowedBranch, FollowedSource,
-};
 
 use super::{application, edit};
 use crate::app::compose::conflict::stack_of;
@@ -27,9 +25,9 @@ use crate::setup::{git, yaml_edit};
 /// may have run on the lost cluster.
 pub(crate) fn release_all(session: &Checkout, change: &mut RepoChange) -> Vec<String> {
     let files = change.below("stacks");
-    let rules = files
-        .iter()
-        .filter_map(|file| rule::of_stack(stack_of(file)?, file, &change.text(file).ok()?).ok());
+    let rules = files.iter().filter_map(|file| {
+        follow_rule::of_stack(stack_of(file)?, file, &change.text(file).ok()?).ok()
+    });
     let rules = Vec::from_iter(rules.flatten());
     let mut released = Vec::new();
     for rule in rules {
