@@ -51,7 +51,7 @@ wait_for_that_very_commit() {
     waits 1 "shop has had $(short), and was rolled back"
 
     # The problem of one commit does not end the wait for its correction.
-    echo A=b >work/.env && publish_work
+    echo TITLE=Shop >work/.env && publish_work
     waits 1 "Release shop $(short)"
     echo API_TOKEN=hunter2hunter2 >>work/.env && publish_work
     waits 1 'may contain credentials'
