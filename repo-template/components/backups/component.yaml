@@ -206,6 +206,12 @@ tasks:
     args: { stack: { type: text, example: shop, required: true } }
     confirm: The stack's migrations run, and it starts with its data as it is, which may be restored only in part.
     run: exec windlass-backups resume "$stack"
+  start-empty:
+    description: Let `windlass rebuild` continue although the backups were lost with the store.
+    when: *store
+    on_each: true
+    confirm: The rebuild starts the applications without their data, and visitors reach them.
+    run: exec windlass-backups start-empty
   restore-lost:
     description: Restore the data of lost machines, as a step of `windlass rebuild`.
     args:

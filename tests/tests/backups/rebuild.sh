@@ -268,20 +268,15 @@ run_a_single_node() {
 # The advice of docs/disaster-recovery.md.
 start_without_data() {
     fails windlass rebuild --accept-host-key --yes
-    says 'has no snapshot from before the loss' 'windlass help disaster-recovery'
-    roles vps1 'edge, swarm, gluster, galera, registry'
-    commit 'Give up the store'
-    fails windlass rebuild --yes
-    says 'Restore NO DATA' 'cannot be pulled'
+    says 'has no snapshot from before the loss' 'windlass run backups start-empty'
+    fails visit vps1 /health
+    windlass run backups start-empty --yes
     push_images
     windlass rebuild --yes
-    says 'Rebuilt vps1'
+    says 'has NO BACKUP, and stays empty' 'Rebuilt vps1'
     order vps1 a
     has_orders vps1 a
-    windlass backup enable
-    windlass roll --yes
-    windlass backup now
-    says volume/shop_pages postgres/shop_pg
+    windlass backup verify
 }
 
 # shellcheck source=/dev/null

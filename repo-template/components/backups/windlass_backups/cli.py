@@ -56,6 +56,7 @@ COMMANDS: dict[str, Callable[..., int | None]] = {
     "copy-table": copy_commands.copy_table,
     "drop-copy": copy_commands.drop_copy,
     "plan-rebuild": rebuild.plan,
+    "start-empty": rebuild.start_empty,
     "send": steps.send,
     "step": steps.of_restore,
     "rebuild-step": steps.of_rebuild,

@@ -12,7 +12,7 @@ from .. import datasets, offsite
 from ..datasets import Dataset
 from ..store import dispatch, rebuilds, reports, store
 from ..store.store import Series
-from ..system import ETC, STATE, Json, read_json, reading, save_json, settings
+from ..system import ETC, STATE, Json, read_json, reading, save, save_json, settings
 from . import defined, migrations, plan as restore_plan, planner
 from .plan import Step, Verb
 from .planner import Search, nodes_of, parts_of, tell
@@ -22,6 +22,8 @@ from .targets import Kind, Target, parse_until
 PROGRESS = STATE / "rebuilt.json"
 # It has the time that the fetched off-site copies were chosen for.
 FETCHED = STATE / "fetched-for-rebuild"
+# The owner has confirmed that the backups are lost too, and not only unmounted.
+STARTS_EMPTY = STATE / "starts-empty"
 ANY_DATABASE = Target("*")
 ANY_OF_POSTGRESQL = Target.of_postgresql("*")
 
@@ -65,6 +67,7 @@ class Rebuild:
         """Where much less came back than was lost, the alert stays, and with it the earlier snapshots."""
         dispatch.pull_all("")
         FETCHED.unlink(missing_ok=True)
+        STARTS_EMPTY.unlink(missing_ok=True)
         rebuilds.forget()
         for series in (Series(dataset.name) for dataset in self.datasets()):
             if any(loss.before.facts["size"] > 2 * series.snapshots()[-1].facts["size"] for loss in series.losses()):
@@ -76,6 +79,12 @@ class Rebuild:
 
 def _progress() -> Json:
     return read_json(PROGRESS) if PROGRESS.exists() else {}
+
+
+def start_empty() -> None:
+    STATE.mkdir(exist_ok=True)
+    save(STARTS_EMPTY, [])
+    print("Repeat the rebuild. Whatever has no backup then starts empty.")
 
 
 def _require_backups(rebuild: Rebuild, search: Search) -> None:
@@ -92,10 +101,10 @@ def _require_backups(rebuild: Rebuild, search: Search) -> None:
         FETCHED.write_text(str(search.limit))
     # If the only store was on the replaced node, the rest of that node must still come back.
     was_only_store = rebuild.rejoining and all(name in rebuild.lost for name in settings("restore")["stores"])
-    if rebuild.datasets() and not has_backups() and not was_only_store:
+    if rebuild.datasets() and not has_backups() and not was_only_store and not STARTS_EMPTY.exists():
         raise Failure(
             f"{store.root()} has no snapshot from before the loss. Mount its disk, start another store, "
-            "or fetch an off-site copy. If the backups are lost too, see `windlass help disaster-recovery`"
+            "or fetch an off-site copy. If the backups are lost too, run `windlass run backups start-empty`"
         )
 
 
