@@ -61,7 +61,7 @@ follow_no_version_in_debug_mode() {
     publish_cluster
     start_worker one
     django 'DEBUG = True'
-    eventually alerts 'shop/settings.py:3: with DEBUG on'
+    eventually alerts 'newest version of shop cannot be released'
     releases 0
     django 'DEBUG = False  # again'
     eventually releases 1
