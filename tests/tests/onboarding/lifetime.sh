@@ -191,6 +191,8 @@ upgrade_and_go_back() {
     old=$("$EARLIER/windlass" --version) new=$(command windlass --version)
     PATH=$EARLIER:$path WINDLASS_WORKER_PROGRAM=$EARLIER/windlass
     define_shop
+    # 0.7.0 adds no backups by itself.
+    windlass backup enable
     deploy_shop
     release 2
 
