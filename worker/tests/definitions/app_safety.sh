@@ -234,8 +234,8 @@ django() {
 # setting EXPRESSION [VARIABLE=VALUE]...: its value in Django's settings.
 setting() { (cd shop && env -i "${@:2}" /usr/bin/python3 -Bc "from shop.settings import *; print($1)"); }
 with_https() {
-    printf '%s\n' 'acme: { authorities: [{ name: local, directory: "https://localhost/directory" }] }' \
-        'components: { haproxy: { vars: { acme_server: "10.0.0.1:8402" } } }' >>cluster/cluster.yaml
+    echo 'acme: { authorities: [{ name: local, directory: "https://localhost/directory" }] }' >>cluster/cluster.yaml
+    echo 'vars: { haproxy: { acme_server: "10.0.0.1:8402" } }' >>cluster/nodes/vps1.yaml
     commit cluster
 }
 new_database="DATABASES = {'default': {
