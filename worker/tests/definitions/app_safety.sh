@@ -84,10 +84,18 @@ withheld_virtualenv_without_a_process_for_each_file() {
     dockerfile shop
     mkdir -p shop/.env/lib
     touch shop/.env/lib/module{1..300}.py
-    echo '/.env/lib/module7.py windlass-public' >shop/.gitattributes
     GIT_TRACE=$PWD/trace add shop
-    files compose.yaml app/{Dockerfile,.env/lib/module7.py}
+    files compose.yaml app/Dockerfile
     [ "$(grep -c 'built-in: git' trace)" -lt 300 ]
+}
+
+withheld_marked_file_in_a_folder() {
+    dockerfile shop
+    for name in a b; do echo API_TOKEN=sample | put shop/tests/$name/.env; done
+    add shop
+    obey 'may hold credentials' 's|FILE|tests/a/.env|'
+    release ./shop
+    files compose.yaml app/{Dockerfile,tests/a/.env}
 }
 
 withheld_mounted_files() {

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
@@ -91,8 +91,6 @@ pub(crate) struct OmittedFiles {
     files: BTreeMap<(OmissionReason, PathBuf), BTreeSet<String>>,
     /// The files that only the application's Compose file shows to have passwords.
     pub(crate) encrypted: BTreeSet<String>,
-    /// The files with the attribute `PUBLIC`, by the folder at which their paths begin.
-    public: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
 }
 
 impl OmittedFiles {
@@ -130,7 +128,7 @@ impl OmittedFiles {
         let has_credentials = (is_recognised || origin == FileOrigin::Encrypted)
             && (is_loose || !is_public_env_file(path, bytes));
         let has_data = is_loose && (is_data(path, bytes) || is_of_server(top, path));
-        if !has_credentials && !has_data || self.is_marked_public(top, path) {
+        if !has_credentials && !has_data || is_marked_public(top, path) {
             return Some(bytes.into());
         }
         if !has_credentials {
@@ -150,21 +148,6 @@ impl OmittedFiles {
         self.encrypted
             .extend((!is_recognised).then(|| path.display().to_string()));
         None
-    }
-
-    /// One listing serves all files of a folder, because a virtualenv named `.env` has thousands.
-    fn is_marked_public(&mut self, top: &Path, path: &Path) -> bool {
-        // The listing has neither missing files nor those of a submodule.
-        let mut inner = path
-            .ancestors()
-            .skip(1)
-            .filter(|it| !it.as_os_str().is_empty());
-        if !top.join(path).exists() || inner.any(|it| top.join(it).join(".git").exists()) {
-            let printed = git_alone(top, &["check-attr", PUBLIC, "--", &path.to_string_lossy()]);
-            return printed.is_ok_and(|line| line.ends_with(": set"));
-        }
-        let known = self.public.entry(top.to_owned());
-        known.or_insert_with(|| marked_public(top)).contains(path)
     }
 
     /// Why the file at this absolute path is left out, and the command that releases it.
@@ -231,10 +214,14 @@ pub(crate) fn start_of(path: &Path) -> Vec<u8> {
     bytes
 }
 
-fn marked_public(top: &Path) -> BTreeSet<PathBuf> {
-    let marked = format!(":(attr:{PUBLIC})");
-    let printed = git_alone(top, &["ls-files", "-z", "--others", &marked]).unwrap_or_default();
-    printed.split_terminator('\0').map(PathBuf::from).collect()
+fn is_marked_public(top: &Path, path: &Path) -> bool {
+    // A virtualenv named `.env` has thousands of files, so Git is asked only if it could say yes.
+    let may_be_marked = path.ancestors().skip(1).any(|folder| {
+        let attributes = fs::read(top.join(folder).join(".gitattributes"));
+        attributes.is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(PUBLIC))
+    });
+    let words = ["check-attr", PUBLIC, "--", &path.to_string_lossy()];
+    may_be_marked && git_alone(top, &words).is_ok_and(|line| line.ends_with(": set"))
 }
 
 fn is_of_server(top: &Path, path: &Path) -> bool {
@@ -244,7 +231,6 @@ fn is_of_server(top: &Path, path: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
     use std::process::Command;
 
     use super::*;
