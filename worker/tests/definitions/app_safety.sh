@@ -93,7 +93,7 @@ withheld_marked_file_in_a_folder() {
     dockerfile shop
     for name in a b; do echo API_TOKEN=sample | put shop/tests/$name/.env; done
     add shop
-    obey 'may hold credentials' 's|FILE|tests/a/.env|'
+    obey 'To release a harmless file' 's|FILE|tests/a/.env|'
     release ./shop
     files compose.yaml app/{Dockerfile,tests/a/.env}
 }
