@@ -191,6 +191,7 @@ upgrade_and_go_back() {
     old=$("$EARLIER/windlass" --version) new=$(command windlass --version)
     PATH=$EARLIER:$path WINDLASS_WORKER_PROGRAM=$EARLIER/windlass
     define_shop
+    commit 'Shorten the soak'
     # 0.7.0 adds no backups by itself.
     windlass backup enable
     deploy_shop
