@@ -13,6 +13,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::check::{Checker, Sandbox, SandboxLimits};
+use windlass_adapters::git::built_in::BuiltInComponents as _;
 use windlass_adapters::git::checkout;
 use windlass_adapters::git::mirror::Mirror;
 use windlass_adapters::git::remote::{GitCredentials, Remote};
@@ -23,6 +24,7 @@ use windlass_engine::observed::{HeldAddresses, NodeState};
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Release};
+use windlass_operations::checkout_files::FILES;
 use windlass_report::preview::{CommentLimits, ForgeKind, Preview, describe_merge};
 use windlass_service::pipeline::prepare::{self, PipelineCache};
 use windlass_service::preview::read_only_fleet::ReadOnlyFleet;
@@ -165,7 +167,7 @@ impl SandboxFixture {
 
     /// What a worker with the secrets would roll.
     pub(crate) fn bundle(&self, rev: &str) -> Bundle {
-        let snapshot = checkout::snapshot_rev(&self.origin(), rev).unwrap();
+        let snapshot = FILES.expanded(checkout::snapshot_rev(&self.origin(), rev).unwrap());
         let directories = directories(self.dir.path());
         let prepared =
             prepare::render(Arc::new(snapshot), &directories, &PipelineCache::default()).unwrap();
@@ -294,7 +296,7 @@ pub(crate) fn with(dir: &Path, nodes: Nodes, stranger: SandboxedRenderer) -> Pre
     let mirror = Mirror::new(dir.join("previews.git"), remote, String::new());
     PreviewRunner::new(
         "example".parse().unwrap(),
-        GitSource::new(mirror),
+        GitSource::new(mirror.with_built_in(Arc::new(FILES.clone()))),
         directories(dir),
         (
             stranger,
