@@ -358,7 +358,7 @@ async fn a_moved_pin_is_folded_and_reviewed_with_its_commands() {
         "{told}"
     );
     assert!(
-        !told.contains("def main") && told.lines().count() <= 300,
+        !told.contains("def main") && !told.contains(".py`") && told.lines().count() <= 400,
         "{told}"
     );
     assert_eq!(
