@@ -14,6 +14,7 @@ pub mod job_pool;
 pub(crate) mod port;
 pub(crate) mod replication_event;
 
+#[cfg(feature = "rabbitmq")]
 pub(crate) use admin::RejectedEvent;
 pub use admin::{BulkResult, Content, QueueEntry, QueueState, Selection, Unreadable};
 pub use backend::QueueBackend;
