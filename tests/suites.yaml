@@ -766,6 +766,8 @@ suites:
       - worker/cli/src/doctor_
       - tests/bench/edge.py
       - tests/components/edge_
+      - tests/components/trial_proxy.py
+      - repo-template/components/stacks/windlass_stacks/trial/
       - repo-template/components/bind-
       - repo-template/components/haproxy/
       - worker/adapters/src/check/

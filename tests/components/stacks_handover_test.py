@@ -11,7 +11,7 @@ from windlass_stacks import port_plan
 from windlass_stacks.builds import peers as build_peers
 from windlass_stacks.definitions import Service
 from windlass_stacks.errors import RetryLater
-from windlass_stacks.handover import address_plan, addresses, handover, instances, memory, plan as handover_plan, trial
+from windlass_stacks.handover import address_plan, addresses, handover, instances, memory, plan as handover_plan, retire, startup
 from windlass_stacks.handover.plan import Remedy, Shortage, Usage, twin_name
 from windlass_stacks.port_plan import IPV4, IPV6
 from windlass_stacks.rendered import Server
@@ -84,11 +84,11 @@ class Twins(Tables):
             clock = Mock(monotonic=Mock(side_effect=[0, seconds]))
             sockets = Mock(listening=lambda: {8000}, accepting=lambda: accepting)
             with (
-                patch.multiple(trial, time=clock, Sockets=lambda _: sockets, node=lambda: NODE, memory=Mock()),
-                patch.multiple(trial.health, sites_of=lambda _: []),
+                patch.multiple(startup, time=clock, Sockets=lambda _: sockets, node=lambda: NODE, memory=Mock()),
+                patch.multiple(startup.health, sites_of=lambda _: []),
                 patch.multiple(services, containers=lambda _: [{"Id": "a", "Status": status}]),
             ):
-                judged = trial.Trial(service("api"), {}, {}, False)
+                judged = startup.Startup(service("api"), {}, {}, False)
                 judged._observe([])
                 return bool(judged._port_problem())
 
@@ -134,7 +134,8 @@ class Stopping(Tables):
             start, usage = Mock(side_effect=InterruptedError), Usage([100 * MIB], available * MIB, False)
             unguarded = dict.fromkeys(("require_unpaused", "database_guard", "move_guard", "records", "progress"), Mock())
             with (
-                patch.multiple(handover, node=lambda: NODE, tidy=Mock(), _await_stopped=Mock(), standby=Mock(), progress=Mock()),
+                patch.multiple(handover, node=lambda: NODE, standby=Mock(), progress=Mock()),
+                patch.multiple(retire, node=lambda: NODE, tidy=Mock(), await_stopped=Mock(), progress=Mock()),
                 patch.multiple(updates, node=lambda: NODE, keep_guard=Mock(before_start=lambda update: update), **unguarded),
                 patch.multiple(services, apply=start, running=Mock()),
                 patch.multiple(memory, usage_of=lambda _: ("vps1", usage)),
@@ -236,7 +237,7 @@ class Memory(Tables):
                 patch.object(build_peers, "ask", side_effect=[reply] * 3),
             ):
                 try:
-                    handover.require_room(update)
+                    handover.require_room(update, [])
                 except memory.NoRoom:
                     return Remedy.REFUSE
                 try:

@@ -144,6 +144,12 @@ fn their_edge_repeats_only_a_get_and_only_once() -> Result<()> {
 
 #[test]
 #[ignore = "lab: needs root"]
+fn their_edge_for_a_trial_keeps_to_its_budget() -> Result<()> {
+    run_edge_tests("trial_proxy.py")
+}
+
+#[test]
+#[ignore = "lab: needs root"]
 fn their_edge_verifies_public_targets() -> Result<()> {
     run_edge_tests("edge_targets.py")
 }

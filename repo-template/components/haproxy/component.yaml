@@ -135,6 +135,8 @@ offers:
   # Its statistics name every site and server.
   unauthenticated: [{ port: 8404 }]
   request_counters: [{ command: /usr/local/lib/windlass/haproxy/count-requests }]
+  # For stacks, which runs this program in front of a new container and the old one.
+  trial_proxies: [{ connections: "{{ vars.maxconn }}", buffer_size: "{{ vars.buffer_size }}", error_page: /etc/haproxy/errors/maintenance.html }]
   # For dns-failover, whose probes cannot speak the PROXY protocol.
   edge_proofs: [{ when: 'not vars.proxy_protocol and [n for n in nodes if "dns-failover" in n.roles] | length > 0', header: Windlass-Challenge }]
 

@@ -80,6 +80,7 @@ offers:
     - each: [stack in definitions.stacks, service in stack.value.services, port in service.value.ports]
       when: node.name in service.value.nodes and stack.value.replacement[service.key] | default(value="") == "beside"
       port: "{{ port.published }}/{{ port.protocol }}"
+  trials: [{ command: /usr/local/sbin/windlass-trial }]
   # Not of a stack that could change its machine.
   application_files:
     - { prefix: /etc/windlass/stacks/sites.json }
@@ -130,6 +131,7 @@ units: [windlass-stacks, windlass-stacks-images.socket, windlass-stacks-addresse
 
 files:
   - { path: /usr/local/sbin/windlass-stacks, source: windlass-stacks, mode: "0755" }
+  - { path: /usr/local/sbin/windlass-trial, source: windlass-trial, mode: "0755" }
   - { path: /usr/local/lib/windlass/windlass_stacks, source: windlass_stacks/ }
   - { path: /etc/systemd/system/windlass-stacks-addresses.service, source: windlass-stacks-addresses.service }
   - { path: /etc/systemd/system/windlass-stacks-images.socket, template: images.socket.tera }

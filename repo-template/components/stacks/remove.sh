@@ -3,7 +3,8 @@
 set -eu
 iptables -w -F WINDLASS-DRAIN 2>/dev/null || true
 ip6tables -w -F WINDLASS-DRAIN 2>/dev/null || true
-rm -rf /var/lib/windlass-stacks/standby
+systemctl stop 'windlass-trial-*'
+rm -rf /var/lib/windlass-stacks/standby /var/lib/windlass-stacks/spares /run/windlass-trials
 # A node that has left the swarm runs no service.
 systemctl is-active --quiet docker && docker node ls >/dev/null 2>&1 || exit 0
 

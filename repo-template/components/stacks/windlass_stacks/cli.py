@@ -17,7 +17,7 @@ from .database import move as database_move
 from .database.plan import Request
 from .definitions import health_paths, load, load_all
 from .errors import RetryLater, StepError
-from .handover import addresses, drain, instances
+from .handover import addresses, drain, instances, retire
 from .keep import alerts, keep, recover, saved, sharing
 from .log_archive import archive, release_secrets, search_plan, show as log_show
 from .move import move
@@ -28,6 +28,7 @@ from .status.socket import serve as serve_status
 from .storage import consent
 from .swarm import jobs, records, settled
 from .swarm.spec import STACK
+from .trial import spares
 
 STEPS = {
     "prepare": deploy.prepare,
@@ -48,6 +49,7 @@ def _parser() -> argparse.ArgumentParser:
     recovery = verbs.add_parser("recover-plan")
     recovery.add_argument("stack")
     recovery.add_argument("--copy", default="")
+    verbs.add_parser("end-trials").add_argument("--expired", action="store_true", help="only those that no worker follows")
     verbs.add_parser("top").add_argument("stack")
     verbs.add_parser("judge-release").add_argument("seconds", type=int, help="since the roll began")
     for verb in ("pause", "resume"):
@@ -182,6 +184,9 @@ def _run(arguments: argparse.Namespace) -> int:
         case "accept":
             with lock.exclusive():
                 consent.give(arguments.stack, keep.refusal_keys(), alerts.to_accept(arguments.stack))
+        case "end-trials":
+            with lock.exclusive():
+                retire.end_trials(load_all(), spares.expired() if arguments.expired else spares.kept())
         case "save-ended":
             saved.save_ended()
         case "stop-and-save":
@@ -201,6 +206,7 @@ def _run(arguments: argparse.Namespace) -> int:
             threading.Thread(target=ports.follow, daemon=True).start()
             threading.Thread(target=archive.follow, daemon=True).start()
             threading.Thread(target=saved.follow, daemon=True).start()
+            threading.Thread(target=spares.follow, daemon=True).start()
             signal.signal(signal.SIGTERM, ports.stop_following)
             addresses.follow()
         case "serve-images":

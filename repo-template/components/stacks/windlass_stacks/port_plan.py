@@ -1,6 +1,7 @@
 """Decides which rules lead a published port to a twin, whose host ports Docker has chosen. No I/O."""
 
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from windlass_lib.docker import Json
@@ -22,6 +23,16 @@ class Family:
 IPV4, IPV6 = Family("iptables", "127.0.0.0/8"), Family("ip6tables", "::1/128")
 
 
+@dataclass(frozen=True)
+class Relayed:
+    """A published port that leads to the proxy of a trial."""
+
+    published: int
+    listen: int
+    # Only connections to the loopback address do.
+    is_local: bool
+
+
 def host_ports(container: Json, family: Family = IPV4) -> dict[int, int]:
     """For each published TCP port, the port on which Docker listens. Docker 20 may choose another for IPv6."""
     bound = [port for port in container["Ports"] if port["Type"] == "tcp" and "PublicPort" in port]
@@ -31,9 +42,12 @@ def host_ports(container: Json, family: Family = IPV4) -> dict[int, int]:
     return {published: by_target[target] for published, target in json.loads(container["Labels"][PORTS]) if target in by_target}
 
 
-def nat_rules(listed: list[str], routes: dict[int, int], family: Family) -> list[str]:
+def nat_rules(listed: list[str], routes: dict[int, int], family: Family, relays: Sequence[Relayed] = ()) -> list[str]:
     """Treats each published port as Docker treats its host port. `listed` has the lines of `iptables -t nat -S`."""
     lines = [f"-A {CHAIN} -s {BYPASS_SOURCE} -j RETURN"] if family is IPV4 else []
+    for relay in relays:
+        source = f"-d {family.loopback} " if relay.is_local else ""
+        lines.append(f"-A {CHAIN} {source}-p tcp --dport {relay.published} -j DNAT --to-destination :{relay.listen}")
     has_proxy = "-A OUTPUT -m addrtype --dst-type LOCAL -j DOCKER" not in listed
     for published, host in sorted(routes.items()):
         to_proxy = f"-p tcp --dport {published} -j DNAT --to-destination :{host}"

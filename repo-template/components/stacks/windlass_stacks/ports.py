@@ -1,4 +1,4 @@
-"""Leads published ports to the active twins. Open connections stay with their container.
+"""Leads published ports to the active twins, or to the proxy of a trial. Open connections stay with their container.
 
 This file must keep its path: a running process of any release removes the rules when it is gone (`stop_following`).
 """
@@ -19,6 +19,8 @@ from .handover import standby
 from .handover.plan import PORTS
 from .port_plan import CHAIN, HOOK, IPV4, IPV6, Family
 from .swarm import events
+from .trial import proxy as trial_proxy
+from .trial.proxy import Proxy
 
 LOCK = "/run/windlass-stacks.steering"
 # Exists while there are rules. It lists the ports that answer without a listener, for a roll to probe them too.
@@ -38,26 +40,29 @@ def steer() -> None:
 def _steer_to(find_twins: Callable[[], list[Json]]) -> None:
     with locks.on_file(LOCK):
         twins = sorted(find_twins(), key=lambda twin: twin["Created"])
-        if not twins and not REDIRECTED.exists():
+        proxies = list(filter(trial_proxy.follow_containers, trial_proxy.running()))
+        if not twins and not proxies and not REDIRECTED.exists():
             return
         active = [twin for twin in twins if not standby.has(twin)]
         REDIRECTED.write_text("".join(f"{port}\n" for twin in active for port in port_plan.host_ports(twin)))
         for family in (IPV4, IPV6):
-            _load(family, twins, active)
-        if not twins:
+            _load(family, twins, active, proxies)
+        if not twins and not proxies:
             REDIRECTED.unlink()
 
 
-def _load(family: Family, twins: list[Json], active: list[Json]) -> None:
+def _load(family: Family, twins: list[Json], active: list[Json], proxies: list[Proxy]) -> None:
     nat, mangle = (_run(family.program, "-t", table, "-S").stdout.splitlines() for table in ("nat", "mangle"))
     # The kernel may lack IPv6.
     if family is IPV6 and not nat:
         return
     routes = {published: host for twin in active for published, host in port_plan.host_ports(twin, family).items()}
     hidden = {host for twin in twins for host in port_plan.host_ports(twin, family).values()}
+    relays = [port_plan.Relayed(published, listen, proxy.is_local) for proxy in proxies for published, listen in proxy.ports]
+    hidden |= {relay.listen for relay in relays}
     if not hidden and f"-N {CHAIN}" not in nat:
         return
-    rules = [*port_plan.mangle_rules(mangle, hidden), *port_plan.nat_rules(nat, routes, family), ""]
+    rules = [*port_plan.mangle_rules(mangle, hidden), *port_plan.nat_rules(nat, routes, family, relays), ""]
     loaded = _run(f"{family.program}-restore", "--noflush", given="\n".join(rules))
     if loaded.returncode:
         raise StepError(f"{family.program} refuses the rules that lead a port to its container: {loaded.stderr.strip()}")
@@ -86,6 +91,11 @@ def _were_flushed() -> bool:
 
 def stop_following(*_signal: object) -> None:
     """The rules outlast a restart. They go with this file, because an older copy of the component would not remove them."""
+    ended = [] if trial_proxy.SCRIPT.exists() else trial_proxy.running()
+    for proxy in ended:
+        trial_proxy.stop(proxy)
     if not Path(__file__).exists():
         _steer_to(list)
+    elif ended:
+        steer()
     sys.exit()

@@ -61,6 +61,15 @@ class Settings:
 
 
 @dataclass(frozen=True)
+class Edge:
+    """The node's HAProxy, whose limits the proxy of a trial shares."""
+
+    connections: int
+    buffer_size: int
+    error_page: str
+
+
+@dataclass(frozen=True)
 class Node:
     """node.json."""
 
@@ -76,6 +85,7 @@ class Node:
     sharing: list[str] = field(default_factory=list)
     # The component backups restores the stacks in a rebuild, and then starts them.
     has_restorer: bool = False
+    edge: Edge | None = None
 
 
 @dataclass(frozen=True)
@@ -91,6 +101,10 @@ class Site:
     servers: dict[str, str]
     forwarded_https: bool = False
     name: str = ""
+    hosts: list[str] = field(default_factory=list)
+    paths: list[str] = field(default_factory=list)
+    # The edges speak nothing but HTTP/1.1 to it.
+    is_plain: bool = False
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ from io import BufferedRWPair
 
 from ..diagnosis import data
 from ..errors import RetryLater, StepError
-from ..handover import memory
+from ..handover import handover, memory
 from ..images import facts as image_facts, prefetch
 from ..keep import alerts, layer, saved
 from ..log_archive import archive, search
@@ -16,6 +16,7 @@ from ..log_archive.search_plan import Query
 from ..one_off import containers as one_off
 from ..rendered import parse
 from ..status import usage
+from ..trial.plan import Order
 from . import builds, peers as build_peers, transfer as build_transfer
 
 # Seconds between two signs of life. When one cannot be sent, the other node has given up, and the work ends.
@@ -50,6 +51,9 @@ def _answer(stream: BufferedRWPair) -> None:
             build_peers.write(stream, {"result": prefetch.answer(orders, is_untried, report)})
         case {"verb": "memory", "service": service}:
             build_peers.write(stream, {"result": asdict(memory.measure(service))})
+        case {"verb": "start", "spec": spec, "order": order}:
+            handover.start_early(spec, parse(Order, order))
+            build_peers.write(stream, {"result": {}})
         case {"verb": "layer", "container": container}:
             build_peers.write(stream, {"result": layer.answer(container)})
         case {"verb": "save", "service": service}:

@@ -133,7 +133,7 @@ def _react(renumbered: set[str]) -> dict[str, tuple[Service, float]]:
     stacks, suspects = load_all(), {}
     for service in (service for stack in stacks for service in stack.services):
         peers = address_plan.renumbered_peers(service, renumbered, stacks)
-        for container in instances.containers(service) if peers else []:
+        for container in instances.with_standby(service) if peers else []:
             if _reload_nginx(container["Id"]):
                 print(f"reloaded nginx in {service}: {peers[0].name} has a new address", flush=True)
             elif address_plan.may_need_restart(service, peers) and container["Created"] < time.time() - 2 * POLL:
@@ -142,12 +142,12 @@ def _react(renumbered: set[str]) -> dict[str, tuple[Service, float]]:
 
 
 def has_proxies(candidates: list[Service]) -> bool:
-    return any(_masters(container["Id"]) for service in candidates for container in instances.containers(service))
+    return any(_masters(container["Id"]) for service in candidates for container in instances.with_standby(service))
 
 
 def reload_proxies(candidates: list[Service]) -> None:
     """Returns once the former workers accept no more connections."""
-    for container in (container["Id"] for service in candidates for container in instances.containers(service)):
+    for container in (container["Id"] for service in candidates for container in instances.with_standby(service)):
         if (former := _workers(container)) and _reload_nginx(container):
             deadline = time.monotonic() + RELOAD
             while former & _workers(container) and time.monotonic() < deadline:

@@ -1,6 +1,6 @@
-"""Starts a service's new container beside the old one, moves the traffic, and drains the old one.
+"""Starts a service's new container beside the old one, and moves the traffic. In a roll, the old one then stays.
 
-Wherever this is interrupted, one of the two serves and the other is on standby, which `tidy` removes.
+Wherever this is interrupted, one of the two serves and the other is on standby, which `retire` removes.
 """
 
 import time
@@ -9,23 +9,28 @@ from collections.abc import Callable
 from windlass_lib import docker
 from windlass_lib.docker import Json
 
-from .. import ports, progress
-from ..definitions import Service, Stack, is_rollback, node
+from .. import lock, ports, progress
+from ..definitions import Service, Stack, is_rollback, load_all, node
 from ..diagnosis import first_release
 from ..errors import ContainerError, StepError
+from ..images import pulls
 from ..roll import update_plan
 from ..roll.update_plan import Update
 from ..status import crashes, health, logs
-from ..swarm import events, services
-from ..swarm.spec import SERVICE, STACK
-from . import address_plan, addresses, drain, instances, memory, plan as handover_plan, standby
+from ..storage.plan import name_of
+from ..swarm import services, verdicts
+from ..swarm.spec import container_of
+from ..trial import order as trial_order, plan as trial_plan, proxy as trial_proxy, spares
+from ..trial.early_starts import EarlyStarts
+from ..trial.plan import Order, Policy
+from . import address_plan, addresses, drain, instances, memory, plan as handover_plan, retire, standby
 from .memory import NoRoom
 from .plan import Remedy, Shortage
 from .sockets import Sockets
-from .trial import Trial
+from .startup import Startup
 
-# Seconds that Swarm may take to act on a removed service.
-SWARM_REACTS = 30
+# Returns the service's update for another node.
+PlanFor = Callable[[str], Update]
 
 
 def _predecessor(update: Update) -> Json | None:
@@ -35,14 +40,35 @@ def _predecessor(update: Update) -> Json | None:
     return update.existing if update.existing and services.running(update.existing) else None
 
 
-def require_room(update: Update) -> None:
+def wanted_spare(update: Update) -> Json | None:
+    """The Swarm service on standby, if it runs what the active one is to become: kept, or started early."""
+    if update.service.kind != "published" or update.node_name != node().name or update.is_new:
+        return None
+    for spare in [] if update_plan.is_current(update.existing, update.wanted) else services.pair(update.name)[1:]:
+        tasks = services.tasks(spare) if update_plan.is_current(spare, update.wanted) else []
+        # One that has crashed while it waited gets a fresh start, by which it is judged.
+        if any(map(verdicts.is_up, tasks)) and (is_rollback() or not any(map(verdicts.has_ended, tasks))):
+            return spare
+    return None
+
+
+def require_room(update: Update, stacks: list[Stack]) -> None:
     """Refuses a release before its migrations run."""
     if old := _predecessor(update):
         try:
-            memory.require_room(update.service, old)
+            _with_room(lambda: memory.require_room(update.service, old), stacks)
         except NoRoom:
             if _remedy(update.service, old) is Remedy.REFUSE:
                 raise
+
+
+def _with_room(act: Callable[[], None], stacks: list[Stack]) -> None:
+    try:
+        act()
+    except NoRoom:
+        if not retire.drop_spares(stacks):
+            raise
+        act()
 
 
 def _remedy(service: Service, old: Json) -> Remedy:
@@ -52,13 +78,16 @@ def _remedy(service: Service, old: Json) -> Remedy:
     return handover_plan.remedy(Shortage(is_rollback(), bool(usage and usage.is_listening), 0))
 
 
-def replace(update: Update, stacks: list[Stack]) -> bool:
+def replace(update: Update, stacks: list[Stack], plan_for: PlanFor) -> bool:
     """Returns False if the old container must stop first."""
-    tidy(update.service, update.name, stacks)
+    if update.existing and (spare := wanted_spare(update)):
+        _take_over(update, update.existing, spare, stacks, plan_for)
+        return True
+    retire.tidy(update.service, update.name, stacks)
     if not (old := _predecessor(update)):
         return False
     try:
-        _start_beside(update, old, stacks)
+        _with_room(lambda: _take_over(update, old, _create(update, old, stacks), stacks, plan_for), stacks)
     except NoRoom as error:
         if _remedy(update.service, old) is Remedy.REFUSE:
             raise
@@ -67,46 +96,55 @@ def replace(update: Update, stacks: list[Stack]) -> bool:
     return True
 
 
-def _start_beside(update: Update, old: Json, stacks: list[Stack]) -> None:
+def _create(update: Update, old: Json, stacks: list[Stack]) -> Json:
+    """The new Swarm service, on standby."""
     service, spec = update.service, handover_plan.successor(update.wanted, old["Spec"]["Name"])
-    _await_stopped(spec)
-    await_removed(stacks, lambda: handover_plan.has_ample_room(service, memory.usage_of(old)[1]))
+    retire.await_stopped(spec)
+    retire.await_removed(stacks, lambda: handover_plan.has_ample_room(service, memory.usage_of(old)[1]))
     memory.require_room(service, old)
     # A twin does not bind its published ports, so its rule would take another program's traffic.
     if taken := set(filter(ports.has_listener, handover_plan.added_ports(service, old["Spec"]))):
         raise StepError(f"{service} cannot publish port {min(taken)}: another program on {node().name} listens on it")
-    neighbours = address_plan.neighbours(service, stacks)
     standby.put(update.name, spec["Name"])
     services.apply(spec, None)
-    trial = Trial(service, old, docker.call("GET", f"/services/{spec['Name']}"), bool(neighbours))
+    return docker.call("GET", f"/services/{spec['Name']}")
+
+
+def _take_over(update: Update, old: Json, new: Json, stacks: list[Stack], plan_for: PlanFor) -> None:
+    service, neighbours = update.service, address_plan.neighbours(update.service, stacks)
+    order = trial_order.current() if trial_plan.can_keep(service, old["Spec"], new["Spec"]) else None
+    later = EarlyStarts(order, [name for name in order.later if name in service.nodes], plan_for) if order else None
+    startup = Startup(service, old, new, bool(neighbours))
     healthy_at, has_switched = None, False
     try:
-        _judge(trial)
+        if later and not trial_plan.may_migrate_itself(service, _stack_of(service, stacks)):
+            later.begin()
+        # Visitors are waiting for the container that has served them until a moment ago.
+        if not is_rollback() or trial_proxy.name_of(service) not in spares.kept():
+            _judge(startup)
         # A crash while the old container drains must count.
         healthy_at = time.time()
-        trial.release()
+        if later:
+            later.finish()
+        startup.release()
         addresses.reload_proxies(neighbours)
-        standby.put(update.name, old["Spec"]["Name"])
-        ports.steer()
-    except StepError:
-        standby.put(update.name, spec["Name"])
-        raise
-    else:
+        _switch(update, old, new, order, stacks)
         has_switched = True
-        if service.tcp_ports:
-            drain.reopen(service.tcp_ports)
-        # Docker deletes a log that is not archived with the service.
-        for task in services.running(old)[-1:] if service.compose.logging else []:
-            logs.keep(service, task, logs.read(service, task, tail=200), has_failed=False)
+    except StepError:
+        standby.put(update.name, new["Spec"]["Name"])
+        raise
     finally:
-        tidy(service, update.name, stacks, has_switched)
+        if has_switched:
+            _after_switch(service, old, is_kept=bool(order))
+        if not (has_switched and order):
+            retire.tidy(service, update.name, stacks, has_switched)
         if healthy_at or not first_release.was_never_healthy(service.stack, update.name):
             crashes.settle(update.name, service.stack, healthy_at)
 
 
-def _judge(trial: Trial) -> None:
+def _judge(startup: Startup) -> None:
     try:
-        trial.await_healthy()
+        startup.await_healthy()
     except ContainerError as error:
         if not is_rollback():
             raise
@@ -114,76 +152,71 @@ def _judge(trial: Trial) -> None:
         print(f"after the rollback, {error}", flush=True)
 
 
-def tidy(service: Service, name: str, stacks: list[Stack], has_switched: bool = False) -> None:
-    """Drains and removes the Swarm service on standby, if there is one. `has_switched`: its successor has just taken over."""
-    for spare in services.pair(name)[1:]:
+def _switch(update: Update, old: Json, new: Json, order: Order | None, stacks: list[Stack]) -> None:
+    service = update.service
+    if order:
+        spares.keep(trial_proxy.name_of(service))
+        tried = _tried_sites(service, order, stacks)
+        if proxy := _proxy_for(service, old, new, tried):
+            trial_proxy.grant(proxy, order.budget if tried else None)
+    elif service.kind == "published" and (proxy := trial_proxy.find(trial_proxy.name_of(service))):
+        trial_proxy.grant(proxy, None if proxy.new == new["Spec"]["Name"] else 0)
+    standby.put(update.name, old["Spec"]["Name"])
+    ports.steer()
+
+
+def _stack_of(service: Service, stacks: list[Stack]) -> Stack:
+    return next(stack for stack in stacks if stack.name == service.stack)
+
+
+def _tried_sites(service: Service, order: Order, stacks: list[Stack]) -> dict[str, Policy]:
+    return trial_plan.tried_sites(service, _stack_of(service, stacks), trial_proxy.sites_of(service), order)
+
+
+def _proxy_for(service: Service, old: Json, new: Json, tried: dict[str, Policy]) -> trial_proxy.Proxy | None:
+    """The proxy of an early start, or else a new one."""
+    if proxy := trial_proxy.find(trial_proxy.name_of(service)):
+        if (proxy.new, proxy.sites) == (new["Spec"]["Name"], sorted(tried)):
+            return proxy
+        trial_proxy.forget(proxy)
         ports.steer()
-        neighbours = address_plan.neighbours(service, stacks)
-        has_closed_ports = _drain(service, spare, neighbours)
-        if has_switched:
-            # No guard precedes a rollback, and visitors may have written since the guard of a release.
-            services.save_data(spare)
-        docker.call("DELETE", f"/services/{spare['ID']}")
-        _forget_address(spare, neighbours)
-        if service.kind != "published":
-            # Another node may switch it next.
-            standby.drop(name)
-        if not handover_plan.may_stop_later(service, has_switched and not is_rollback(), has_closed_ports):
-            _await_stopped(spare["Spec"])
-        if has_closed_ports:
-            drain.reopen(service.tcp_ports)
-            time.sleep(node().vars.notice)
+        trial_proxy.stop(proxy)
+    return trial_proxy.start(service, new["Spec"]["Name"], old["Spec"]["Name"], tried)
 
 
-def await_removed(stacks: list[Stack], has_room: Callable[[], bool] = lambda: False) -> None:
-    """Before a container starts, because it may need the memory of one that `tidy` has left to stop."""
-    lone = [service for stack in stacks for service in stack.services if service.nodes == [node().name]]
-
-    def stopping() -> list[Service]:
-        found = handover_plan.removed(lone, docker.find("containers/json", label=STACK), docker.find("services", label=STACK))
-        names = {(container["Labels"][STACK], container["Labels"][SERVICE]) for container in found}
-        return [service for service in lone if (service.stack, service.name) in names]
-
-    if lone and (awaited := stopping()) and not has_room():
-        slowest = max(awaited, key=lambda service: service.compose.stop_grace_period)
-        progress.step(f"{slowest.stack}: waiting until the replaced container of {slowest.name} has stopped")
-        _await(lambda: not stopping(), slowest.compose.stop_grace_period / 1000 + SWARM_REACTS, poll=0.5)
+def _after_switch(service: Service, old: Json, is_kept: bool) -> None:
+    if service.tcp_ports:
+        drain.reopen(service.tcp_ports)
+    # Docker deletes a log that is not archived with the service.
+    for task in services.running(old)[-1:] if service.compose.logging else []:
+        logs.keep(service, task, logs.read(service, task, tail=200), has_failed=False)
+    # Otherwise the gates would judge the old container.
+    if is_kept and retire.is_held_open(service) and retire.drain_spare(service, list(map(Sockets, services.containers(old)))):
+        retire.reopen(service)
 
 
-def _drain(service: Service, spare: Json, neighbours: list[Service]) -> bool:
-    """Returns whether it had to close the published ports."""
-    containers = [Sockets(container) for container in services.containers(spare)]
-    # A proxy on another node may know only this address yet.
-    if neighbours and all(neighbour.nodes == [node().name] for neighbour in neighbours):
-        for container in containers:
-            container.refuse_containers()
-    limit, notice = node().vars.drain, node().vars.notice
-    if drain.await_clear(containers, min(notice, limit), idle_from=limit):
-        return False
-    if service.kind != "published" or not instances.healthy_peers(service):
-        drain.await_clear(containers, limit - notice, idle_from=0)
-        return False
-    # An edge that keeps its connections open, as with HTTP/2, stops using them only when its health check fails.
-    drain.close(service.tcp_ports)
-    drain.await_clear(containers, limit, idle_from=notice)
-    return True
+def start_early(wanted: Json, order: Order) -> None:
+    """At the request of an earlier node. This node's files are still the old ones, and its visitors stay where they are."""
+    if lock.is_held() or not pulls.is_present(container_of(wanted)["Image"]):
+        return
+    with lock.exclusive():
+        stacks = load_all()
+        for service in (other for stack in stacks for other in stack.active if (stack.name, other.name) == name_of(wanted)):
+            update = Update(service, wanted, services.deployed(wanted["Name"]), node().name)
+            old = _predecessor(update)
+            if old and trial_plan.can_keep(service, old["Spec"], wanted) and not wanted_spare(update):
+                _stand_by(update, old, order, stacks)
 
 
-def _forget_address(removed: Json, neighbours: list[Service]) -> None:
-    """Swarm withdraws the address two seconds before it stops the container. Afterwards, connections to it would hang."""
-    if addresses.has_proxies(neighbours):
-        name, networks = removed["Spec"]["Name"], address_plan.networks_of(neighbours)
-        _await(lambda: all(owner != name for owner, _ in addresses.current(networks)), SWARM_REACTS, poll=0.1)
-        addresses.reload_proxies(neighbours)
-
-
-def _await_stopped(spec: Json) -> None:
-    label = f"{standby.SWARM_NAME}={spec['Name']}"
-    _await(lambda: not docker.find("containers/json", label=label), update_plan.grace_period(spec) + SWARM_REACTS, poll=0.5)
-
-
-def _await(is_done: Callable[[], bool], seconds: float, poll: float) -> None:
-    deadline = time.monotonic() + seconds
-    while not is_done() and time.monotonic() < deadline:
-        progress.heartbeat()
-        events.wait(poll)
+def _stand_by(update: Update, old: Json, order: Order, stacks: list[Stack]) -> None:
+    service, is_ready = update.service, False
+    retire.tidy(service, update.name, stacks)
+    spares.keep(trial_proxy.name_of(service))
+    try:
+        new = _create(update, old, stacks)
+        is_ready = Startup(service, old, new, bool(address_plan.neighbours(service, stacks))).becomes_healthy()
+        if is_ready and _proxy_for(service, old, new, _tried_sites(service, order, stacks)):
+            ports.steer()
+    finally:
+        if not is_ready:
+            retire.tidy(service, update.name, stacks)

@@ -16,10 +16,15 @@ from . import drain, standby
 PEER_PATIENCE = 45
 
 
-def containers(service: Service) -> list[Json]:
-    """Those that serve on this node. Docker lists them without quorum too."""
+def with_standby(service: Service) -> list[Json]:
+    """Its containers on this node. Docker lists them without quorum too."""
     found = docker.find("containers/json", label=f"{STACK}={service.stack}")
-    found = [container for container in found if container["Labels"].get(SERVICE) == service.name]
+    return [container for container in found if container["Labels"].get(SERVICE) == service.name]
+
+
+def containers(service: Service) -> list[Json]:
+    """Those that serve on this node."""
+    found = with_standby(service)
     return [container for container in found if not standby.has(container)] or found
 
 

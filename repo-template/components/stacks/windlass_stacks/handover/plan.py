@@ -109,6 +109,11 @@ def has_ample_room(service: Service, usage: Usage | None) -> bool:
     return 2 * needed_memory(service, usage.used) <= usage.available
 
 
+def can_afford(spares: list[Usage]) -> bool:
+    """Whether these containers may stay although another starts, whose needs are unknown."""
+    return all(4 * sum(size for spare in spares for size in spare.used) + SPARE_MEMORY <= usage.available for usage in spares)
+
+
 @dataclass(frozen=True)
 class Shortage:
     """The circumstances in which there is no room for a second container."""

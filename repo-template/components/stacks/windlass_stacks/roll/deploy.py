@@ -19,7 +19,7 @@ from ..database import guard as database_guard
 from ..definitions import Service, Stack, is_rollback, node
 from ..diagnosis import data, first_release
 from ..errors import NoQuorum, RetryLater, StepError
-from ..handover import drain, handover, memory
+from ..handover import drain, handover, memory, retire
 from ..handover.plan import Usage
 from ..images import facts as image_facts, images, prefetch
 from ..keep import guard as keep_guard, plan as keep_plan
@@ -94,12 +94,12 @@ def _admit(due: list[tuple[Stack, Update]], planned: list[Update], stacks: list[
     consent.forget_refused()
     move_guard.forget_unsettled()
     keep_guard.forget_unsettled()
-    handover.await_removed(stacks)
+    retire.await_removed(stacks)
     for stack, update in due:
         updates.require_unpaused(stack.name)
         if roll_plan.must_be_ready(stack, update.service, node().name, is_rollback=False):
             updates.require_ready(update)
-        handover.require_room(update)
+        handover.require_room(update, stacks)
         # The image of another node's stack is examined in that node's turn. Returning to a kept image needs no registry.
         if not stack.home and not images.was_deployed(update.service, releases=None):
             image_facts.fetch(update.wanted, update.node_name)
@@ -269,8 +269,8 @@ def _deploy(update: Update, stacks: list[Stack], verify_later: bool = False) -> 
     if is_finished_job:
         job_history.record_earlier_run(update.service, update.wanted)
     try:
-        if update.service.kind in ("published", "internal"):
-            handover.tidy(update.service, update.name, stacks)
+        if update.service.kind in ("published", "internal") and not handover.wanted_spare(update):
+            retire.tidy(update.service, update.name, stacks)
         match update_plan.action(update, is_finished_job, is_rollback()):
             case Action.CARRY_OUT:
                 updates.carry_out(update, stacks, verify_later)

@@ -10,10 +10,10 @@ from windlass_lib.docker import Json
 
 from .. import progress
 from ..database import guard as database_guard, passwords
-from ..definitions import REBUILDING, Service, Stack, node, version_of
+from ..definitions import REBUILDING, Service, Stack, is_rollback, node, version_of
 from ..diagnosis import first_release
 from ..errors import RetryLater
-from ..handover import handover, instances
+from ..handover import handover, instances, retire
 from ..images import images, prefetch
 from ..keep import guard as keep_guard
 from ..move import guard as move_guard
@@ -121,16 +121,16 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
         return _create_paused(update)
     method = update_plan.method(service, node().name)
     if method is Method.RUN_ONCE:
-        handover.await_removed(stacks)
+        _make_room(stacks)
         return jobs.run_once(service, update.wanted)
     if method is Method.SCHEDULE:
         return services.apply(update.wanted, update.existing)
     progress.step(f"{service.stack}: starting {service.name}")
     # Without this, a retry would take a service for healthy because its specification is current.
     records.put("unverified", update.name, update.name, service.stack)
-    if handover.replace(update, stacks):
+    if handover.replace(update, stacks, lambda name: plan(service, name)):
         return _finish(update)
-    handover.await_removed(stacks)
+    _make_room(stacks)
     if update.previous and not service.starts_first and len(service.nodes) == 1:
         progress.step(f"{service.stack}: {service.name} stops first, and is down until its new container is healthy")
     if method is Method.DRAIN_AND_REPLACE and update.node_name == node().name:
@@ -144,6 +144,13 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
             # Its node probes it in its turn.
             return
     _finish(update)
+
+
+def _make_room(stacks: list[Stack]) -> None:
+    # A rollback returns to the kept containers.
+    if not is_rollback():
+        retire.drop_spares(stacks, unless_ample=True)
+    retire.await_removed(stacks)
 
 
 def _create_paused(update: Update) -> None:

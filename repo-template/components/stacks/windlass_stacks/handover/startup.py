@@ -7,7 +7,7 @@ from windlass_lib.docker import Json
 from .. import port_plan
 from ..definitions import Service, node
 from ..status import health
-from ..swarm import services
+from ..swarm import events, services, verdicts
 from . import memory, plan as handover_plan
 from .memory import NoRoom
 from .sockets import Sockets
@@ -16,7 +16,7 @@ from .sockets import Sockets
 PORTS_AWAITED = 30
 
 
-class Trial:
+class Startup:
     def __init__(self, service: Service, old: Json, new: Json, has_neighbours: bool) -> None:
         self._service, self._new, self._has_neighbours = service, new, has_neighbours
         self._has_site = bool(health.sites_of(service))
@@ -29,6 +29,18 @@ class Trial:
     def await_healthy(self) -> None:
         probe = self._site_problem if self._has_site else self._port_problem
         services.await_tasks(self._service, self._new, False, services.Watch(probe, self._has_site, self._observe))
+
+    def becomes_healthy(self) -> bool:
+        """For an early start. It keeps no log, because this node does not know the release's secrets yet."""
+        deadline = self._began + node().vars.deadline
+        while time.monotonic() < deadline and not any(map(verdicts.has_ended, tasks := services.tasks(self._new))):
+            self._observe(tasks)
+            if any(map(verdicts.is_up, tasks)) and not (self._site_problem() if self._has_site else self._port_problem()):
+                for sockets in self._sockets.values():
+                    sockets.admit_containers()
+                return True
+            events.wait(services.poll_interval(self._began))
+        return False
 
     def release(self) -> None:
         for container in self._containers:

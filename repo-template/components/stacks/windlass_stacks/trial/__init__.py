@@ -1,0 +1,1 @@
+"""Tries a new container on visitors' requests, while the old one stands by."""
