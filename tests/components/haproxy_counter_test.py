@@ -12,7 +12,7 @@ from pathlib import Path
 
 COMPONENT = Path(__file__).resolve().parents[2] / "repo-template/components/haproxy"
 START = 1_700_000_000
-Row = namedtuple("Row", "requests succeeded failed retried millis durations visitor visitor_succeeded visitor_failed")
+Row = namedtuple("Row", "requests succeeded failed unused millis durations visitor visitor_succeeded visitor_failed")
 # As HAProxy 2.6 and 3.0 print them, without the lines in between.
 SESSION = """0x55d0: [04/Jan/2027:22:16:33.898] id=1 proto=tcpv4 source=192.0.2.1:58630
   backend=site-shop (id=3 mode=http) addr=127.0.0.1:40000
@@ -163,8 +163,7 @@ class Sums(unittest.TestCase):
         lines = [logged(second=9), logged(second=10, retries="+1", server="site-shop/vps2"), logged(server="site-blog/vps1")]
         lines += [logged(server="acme/acme"), f"{START}.1 haproxy[812]: Server site-shop/vps1 is DOWN\n"]
         rows = count(lines, "--instances", periods=(0, 10, 20))
-        wanted = {"1 shop vps1 GET /": 0, "2 shop vps2 GET /": 1, "1 blog vps1 GET /": 0}
-        self.assertEqual({key: row.retried for key, row in rows.items()}, wanted)
+        self.assertEqual(sorted(rows), ["1 blog vps1 GET /", "1 shop vps1 GET /", "2 shop vps2 GET /"])
         self.assertEqual(
             sorted(count(lines[::-1], "--recent", "shop", periods=(0, 10, 20))), ["1 shop - GET /", "2 shop - GET /"]
         )

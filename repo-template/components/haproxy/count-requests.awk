@@ -54,8 +54,6 @@ substr($6, 1, 5) == "site-" && split($7, timer, "/") == 5 && (quote = index($0, 
     requests[row]++
     succeeded[row] += has_succeeded
     failed[row] += has_failed
-    # A plus marks a request that another instance had failed to answer.
-    retried[row] += has_succeeded && index($13, "+") > 0
     # Until the answer's head, so that downloads and WebSockets do not look slow.
     time = timer[4] >= 0 ? timer[2] + timer[3] + timer[4] : timer[5] + 0
     if (time < 0) time = 0
@@ -156,7 +154,7 @@ function pseudonym(address,    i, sum) {
 # Large numbers are printed with %.0f, because %d of older awks ends at 2^31.
 function line(row,    i, spread) {
     for (i = 1; i <= DURATIONS + 1; i++) spread = spread (i > 1 ? "," : "") ((row, i) in durations ? durations[row, i] : 0)
-    return sprintf("row %s %.0f %.0f %.0f %.0f %.0f %s %d %.0f %.0f", row, requests[row], succeeded[row], failed[row], retried[row],
+    return sprintf("row %s %.0f %.0f %.0f 0 %.0f %s %d %.0f %.0f", row, requests[row], succeeded[row], failed[row],
         millis[row], spread, pseudonym(visitor[row]), visitor_succeeded[row], visitor_failed[row])
 }
 
@@ -179,7 +177,6 @@ function merge_below(least,    row, part, minor, other, i, has_routes) {
         requests[other] += requests[row]
         succeeded[other] += succeeded[row]
         failed[other] += failed[row]
-        retried[other] += retried[row]
         millis[other] += millis[row]
         for (i = 1; i <= DURATIONS + 1; i++) if ((row, i) in durations) durations[other, i] += durations[row, i]
         delete requests[row]

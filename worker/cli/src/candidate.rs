@@ -13,6 +13,7 @@ use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{Inventory, Plan, base_commit};
 use windlass_engine::roll::history::narrow_reasons;
+use windlass_engine::traffic::order_trials;
 use windlass_model::finding::Findings;
 use windlass_model::ids::NodeName;
 use windlass_model::model::regressions::RegressionId;
@@ -233,6 +234,7 @@ impl Candidate {
         self.add_baseline(&mut plan, prober).await;
         self.narrow_reasons(session, &mut plan, observed);
         self.add_traffic_gate(session, store, &mut plan).await;
+        order_trials(&self.rendered.bundle, &mut plan);
         plan
     }
 

@@ -219,6 +219,7 @@ impl ReleaseMeta {
             tasks: Vec::new(),
             application_files: ApplicationFiles::default(),
             request_counter: None,
+            trials: None,
             rolled_files: None,
             application_roll: None,
         }
@@ -287,6 +288,8 @@ pub struct ReleaseMeta {
     pub gates: Vec<Gate>,
     /// Content digest of every repository file that was an input (not part of the digest).
     pub sources: BTreeMap<String, Digest>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trials: Option<TrialProgram>,
     // `stored::release` stores the skipped fields within others.
     #[serde(skip)]
     pub format: FormatVersion,
@@ -309,6 +312,15 @@ pub struct ReleaseMeta {
 /// requests only with a command that the node has.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestCounter {
+    /// The path of a program.
+    pub command: String,
+}
+
+/// A node's entry of `offers.trials`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TrialProgram {
+    /// Its actions begin the trials.
+    pub component: ComponentName,
     /// The path of a program.
     pub command: String,
 }

@@ -119,6 +119,7 @@ fn with_turns(input: &Input<'_>, systems: &[System<'_>]) -> Plan {
         application_roll: None,
         postponed_soaks: PostponedSoaks::default(),
         traffic_gate: None,
+        trial_programs: BTreeMap::new(),
         baseline: None,
     }
 }

@@ -22,7 +22,7 @@ pub struct GatedSite {
     pub at_instances: bool,
     /// Its definition changes, so a request meets the release at its edge.
     pub at_edges: bool,
-    /// Its stack runs a job in the first turn, which may break the former version too.
+    /// Its stack has a job or an internal service, whose change may break the former version too.
     pub migrates: bool,
     /// Prints the last error in its stack's log.
     pub error_script: Option<String>,

@@ -49,6 +49,9 @@ pub struct Plan {
     pub on_newer_commit: OnNewerCommit,
     /// The first number of the generation after the highest that any node knows.
     pub fence: u64,
+    /// The nodes whose actions may keep a second container, each with the program that ends its trials.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub trial_programs: BTreeMap<NodeName, String>,
     // `stored::plan` stores the skipped fields within others.
     #[serde(skip)]
     pub format: FormatVersion,

@@ -56,8 +56,6 @@ pub struct CountedRow {
     pub instance: String,
     pub route: RequestRoute,
     pub sums: RouteSums,
-    /// The successes that another instance had failed to answer.
-    pub retried: u64,
 }
 
 impl EdgeCount {
@@ -96,8 +94,8 @@ impl CountedRow {
         let period = next::<usize>(words)?.checked_sub(1)?;
         let (site, instance) = (next(words)?, next(words)?);
         let route = RequestRoute::new(words.next()?, words.next()?);
-        let (requests, all, retried) = (next(words)?, tally(words)?, next(words)?);
-        let millis = next(words)?;
+        let (requests, all) = (next(words)?, tally(words)?);
+        let millis = words.nth(1)?.parse().ok()?;
         let durations = words.next()?.split(',').map(|count| count.parse().ok());
         let sums = RequestSums {
             requests,
@@ -113,7 +111,6 @@ impl CountedRow {
             instance,
             route,
             sums: RouteSums { sums, visitors },
-            retried,
         })
     }
 }

@@ -38,7 +38,7 @@ impl TrafficGate {
                 stack: stack.map(str::to_owned),
                 at_instances,
                 at_edges,
-                migrates: at_instances && stack.is_some_and(|stack| has_job(model, stack)),
+                migrates: at_instances && stack.is_some_and(|stack| has_shared_part(model, stack)),
                 error_script: None,
             })
         };
@@ -81,12 +81,18 @@ fn edges(bundle: &Bundle, plan: &Plan) -> BTreeMap<NodeName, RequestCounter> {
     BTreeMap::from_iter(edges)
 }
 
-fn has_job(model: &Model, stack: &str) -> bool {
-    let mut services = model
-        .stack(stack)
-        .into_iter()
-        .flat_map(|it| it.services.values());
-    services.any(|service| service.kind == ServiceKind::Job)
+/// Both versions of a published service depend on it. A well-known database has its own health check.
+fn has_shared_part(model: &Model, name: &str) -> bool {
+    model.stack(name).is_some_and(|stack| {
+        stack
+            .services
+            .iter()
+            .any(|(name, service)| match service.kind {
+                ServiceKind::Job => true,
+                ServiceKind::Internal => !stack.servers.contains_key(name),
+                ServiceKind::Published | ServiceKind::Scheduled => false,
+            })
+    })
 }
 
 /// The versions that lead to the last one, the oldest first. A return drops the versions that it

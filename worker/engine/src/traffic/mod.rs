@@ -1,5 +1,6 @@
 //! Judges releases by the answers that visitors get. The edges count them (`counter`). During a
-//! roll, `soak` compares the new release with the former one. Afterwards, `watch` looks for a rise.
+//! roll, `trial` compares a new container with the old one beside it, and `soak` compares any other
+//! change with the past. Afterwards, `watch` looks for a rise.
 //!
 //! Times are in seconds since 1970, as the edges count them.
 
@@ -17,6 +18,8 @@ mod sums;
 mod tally;
 #[cfg(test)]
 mod tests;
+mod trial;
+mod trial_order;
 mod verdict;
 mod watch;
 
@@ -29,7 +32,9 @@ pub use slots::{Resolution, TrafficSlot, next_page};
 pub use soak::{SoakReading, SoakStep, Suspicion, TrafficSoak, TurnNodes};
 pub use sums::{DURATION_BOUNDS, RequestSums, SiteTraffic};
 pub use tally::Tally;
-pub use verdict::FailingRoute;
+pub use trial::{Steering, TrialReport, TrialStep, Trials};
+pub use trial_order::order_trials;
+pub use verdict::{Control, FailingRoute};
 pub use watch::{
     BlamedRelease, ReleaseResult, SiteRelease, SiteWatch, TrafficIncident, WatchInput,
 };

@@ -7,7 +7,6 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 
 use super::counter::{CountQuery, CountedRow, EdgeCount};
-use super::sums::RouteSums;
 use super::verdict::{FailingRoute, Period, SiteBaseline, SiteEvidence, SiteVerdict};
 use crate::plan::{GatedSite, Plan, TrafficGate};
 
@@ -15,7 +14,7 @@ use crate::plan::{GatedSite, Plan, TrafficGate};
 const QUICK: u32 = 3;
 const SLOW: u32 = 10;
 /// Seconds after the warm-up until the soak gives up. HAProxy fails a hanging request after 60.
-const LONGEST: u32 = 80;
+pub(super) const LONGEST: u32 = 80;
 /// The starts of the baseline's periods, in seconds before the roll.
 const BASELINE: [i64; 3] = [24 * 3600, 300, 30];
 
@@ -89,6 +88,7 @@ enum Place {
 pub struct TrafficSoak<'a> {
     sites: &'a BTreeMap<Label, GatedSite>,
     nodes: TurnNodes,
+    tried: BTreeSet<Label>,
     /// Seconds that the soak takes anyway, and at most.
     shortest: u32,
     deadline: u32,
@@ -111,6 +111,7 @@ impl<'a> TrafficSoak<'a> {
         Self {
             sites: &gate.sites,
             nodes,
+            tried: BTreeSet::new(),
             // The last reading ends with the gates, and not after them.
             shortest: shortest.saturating_sub(1).max(1),
             deadline,
@@ -119,6 +120,16 @@ impl<'a> TrafficSoak<'a> {
             read_at: None,
             degraded_at: 0,
         }
+    }
+
+    /// Leaves to the trials of these sites all that cannot break both versions.
+    #[must_use]
+    pub fn beside_trials(mut self, tried: BTreeSet<Label>) -> Self {
+        self.periods.retain(|(name, place), _| {
+            let migrates = self.sites.get(*name).is_some_and(|site| site.migrates);
+            *place == Place::Edge || migrates || !tried.contains(*name)
+        });
+        Self { tried, ..self }
     }
 
     /// The ages are the seconds since the roll and this soak began.
@@ -131,21 +142,14 @@ impl<'a> TrafficSoak<'a> {
         }
     }
 
-    /// `counts` answer `baseline_query`. Where no edge answers, no route is known to have worked.
+    /// `counts` answer `baseline_query`.
     pub fn add_baseline<'c>(
         &mut self,
         sites: &[Label],
         counts: impl Iterator<Item = &'c EdgeCount>,
     ) {
-        let mut found =
-            BTreeMap::from_iter(sites.iter().map(|it| (it.clone(), SiteBaseline::default())));
-        for row in counts.flat_map(|count| &count.rows) {
-            if let Some(SiteBaseline { before, early }) = found.get_mut(&row.site) {
-                let traffic = before.get_mut(row.period).unwrap_or(early);
-                traffic.add_route(&row.route, &row.sums);
-            }
-        }
-        self.baselines.extend(found);
+        self.baselines
+            .extend(SiteBaseline::of_counts(sites, counts));
     }
 
     pub fn add(&mut self, reading: &SoakReading) {
@@ -180,18 +184,9 @@ impl<'a> TrafficSoak<'a> {
     }
 
     fn add_row(&mut self, place: Place, node: &str, row: &CountedRow) {
-        let (is_new, has_old) = (self.nodes.is_new(node), !self.nodes.old.is_empty());
-        let Some((is_new, period)) = is_new.zip(self.current(&row.site, place)) else {
-            return;
-        };
-        period.side(is_new).add_route(&row.route, &row.sums);
-        // The log does not name the instance that failed first, so it is taken for the other version.
-        if place == Place::Instance && row.retried > 0 {
-            let mut failed = RouteSums::default();
-            failed.sums.tally.failed = row.retried;
-            period
-                .side(!is_new || !has_old)
-                .add_route(&row.route, &failed);
+        if let Some((is_new, period)) = self.nodes.is_new(node).zip(self.current(&row.site, place))
+        {
+            period.side(is_new).add_route(&row.route, &row.sums);
         }
     }
 
@@ -201,6 +196,9 @@ impl<'a> TrafficSoak<'a> {
     }
 
     pub fn next(&self) -> SoakStep {
+        if self.periods.is_empty() {
+            return SoakStep::Pass;
+        }
         let doubtful = Vec::from_iter(self.evidence().filter(SiteEvidence::is_doubtful));
         let unread = doubtful.iter().map(|it| it.name);
         let unread = BTreeSet::from_iter(unread.filter(|it| !self.baselines.contains_key(*it)));
@@ -248,13 +246,14 @@ impl<'a> TrafficSoak<'a> {
     }
 
     fn evidence(&self) -> impl Iterator<Item = SiteEvidence<'_>> {
-        self.periods.iter().filter_map(|((name, _), periods)| {
+        self.periods.iter().filter_map(|((name, place), periods)| {
             let site = self.sites.get(*name)?;
             Some(SiteEvidence {
                 name,
                 site,
                 periods,
                 counts_from: self.degraded_at + site.policy.warm_up.get(),
+                is_tried: *place == Place::Instance && self.tried.contains(*name),
             })
         })
     }

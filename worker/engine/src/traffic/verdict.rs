@@ -1,10 +1,13 @@
-//! Judges one site during a soak: does a route that worked before the roll fail with the new release?
+//! Judges one site during a soak, where no trial does: does a route that worked before the roll
+//! fail with the new release?
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::model::regressions::{RegressionId, RegressionKind};
 
+use super::counter::EdgeCount;
 use super::route::{RequestRoute, RouteScope};
 use super::sums::{Regulars, RouteSums, SiteTraffic};
 use super::tally::Tally;
@@ -67,6 +70,45 @@ struct Former {
 }
 
 impl SiteBaseline {
+    /// Where no edge answers, no route is known to have worked.
+    pub(super) fn of_counts<'c>(
+        sites: &[Label],
+        counts: impl Iterator<Item = &'c EdgeCount>,
+    ) -> BTreeMap<Label, Self> {
+        let mut found = BTreeMap::from_iter(sites.iter().map(|it| (it.clone(), Self::default())));
+        for row in counts.flat_map(|count| &count.rows) {
+            if let Some(Self { before, early }) = found.get_mut(&row.site) {
+                let traffic = before.get_mut(row.period).unwrap_or(early);
+                traffic.add_route(&row.route, &row.sums);
+            }
+        }
+        found
+    }
+
+    pub(super) fn tally_of(&self, is_wanted: impl Fn(&RequestRoute) -> bool) -> Tally {
+        let all = self.before.iter().chain([&self.early]);
+        let routes = all.flat_map(SiteTraffic::routes);
+        let wanted = routes.filter(|(route, _)| is_wanted(route));
+        wanted.map(|(_, own)| own.sums.tally).sum()
+    }
+
+    /// The routes with more than a rare late answer.
+    pub(super) fn slow_routes(&self) -> impl Iterator<Item = RequestRoute> + use<> {
+        let mut all = SiteTraffic::default();
+        self.before
+            .iter()
+            .chain([&self.early])
+            .for_each(|it| all.add(it));
+        let slow = all.routes().filter(|(route, own)| {
+            let late = own
+                .sums
+                .slower_than(LONG_WAIT)
+                .saturating_sub(own.sums.tally.failed);
+            !route.is_other() && late > own.sums.requests / 20
+        });
+        Vec::from_iter(slow.map(|(route, _)| route.clone())).into_iter()
+    }
+
     fn former(&self, is_wanted: impl Fn(&RequestRoute) -> bool) -> Option<Former> {
         let (mut all, mut latest) = (RouteSums::default(), Tally::default());
         for traffic in self.before.iter().rev() {
@@ -124,6 +166,15 @@ pub struct FailingRoute {
     pub worst: RequestRoute,
     pub before: Tally,
     pub after: Tally,
+    pub control: Control,
+}
+
+/// What a failing route is compared with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Control {
+    Past,
+    /// With the node on which the new container failed most.
+    OldContainer(NodeName),
 }
 
 impl FailingRoute {
@@ -165,6 +216,8 @@ pub(super) struct SiteEvidence<'a> {
     /// Failures before this second only raise a suspicion: the release warmed up, or a dependency
     /// was degraded.
     pub(super) counts_from: u32,
+    /// A trial judges what the new container alone does wrong.
+    pub(super) is_tried: bool,
 }
 
 impl SiteEvidence<'_> {
@@ -229,6 +282,7 @@ impl SiteEvidence<'_> {
             worst,
             before: former.tally,
             after: all.sums.tally,
+            control: Control::Past,
         };
         let mut old = sum(self.counted(), |it| &it.old, is_judged).fair_tally();
         // In the last turn, no node runs the former release. Earlier turns have excused these failures.
@@ -237,7 +291,8 @@ impl SiteEvidence<'_> {
             old = early;
         }
         let has_lasted = self.now().saturating_sub(self.counts_from) >= SHARED_SECONDS;
-        let is_own = old.share() <= tally.share() / 2.0 || self.site.migrates && has_lasted;
+        let is_alone = !self.is_tried && old.share() <= tally.share() / 2.0;
+        let is_own = is_alone || self.site.migrates && has_lasted;
         let latest = new(&self.periods[self.periods.len().saturating_sub(1)..]).fair_tally();
         let is_ongoing = latest.total() == 0 || latest.share() > doubt;
         let is_proven = tally.share() > limit && tally.evidence(usual) >= PROOF;
@@ -269,7 +324,7 @@ impl SiteEvidence<'_> {
     }
 
     fn tolerance(&self) -> f64 {
-        f64::from(self.site.policy.tolerance.get()) / 100.0
+        f64::from(self.site.policy.tolerance().get()) / 100.0
     }
 
     fn now(&self) -> u32 {

@@ -250,7 +250,7 @@ impl TrafficIncident {
     /// The release to roll back automatically: one that its soak would have failed.
     pub fn condemned(&self, policy: &TrafficPolicy, now: i64) -> Option<&SiteRelease> {
         let blamed = self.blamed.as_ref().filter(|it| it.began_with_it)?;
-        let tolerance = f64::from(policy.tolerance.get()) / 100.0;
+        let tolerance = f64::from(policy.tolerance().get()) / 100.0;
         let is_condemned = policy.roll_back
             && self.rise.is_regression
             && self.opened_with.share() > tolerance

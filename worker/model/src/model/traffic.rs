@@ -18,13 +18,27 @@ pub struct TrafficPolicy {
     pub alert: bool,
     /// Whether the worker rolls a release back if such an alert began with it. Needs `alert`.
     pub roll_back: bool,
-    /// The share of a route's requests that may fail without a rollback.
-    pub tolerance: Percent,
+    /// The share of a route's requests that may fail without a rollback. By default `20%` in a trial
+    /// beside the old container, and otherwise `50%`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tolerance: Option<Percent>,
     /// For how long a new release's failures are excused in each turn, up to `1m`.
     #[serde(deserialize_with = "warm_up")]
     pub warm_up: Seconds,
     /// Failures at and below these paths fail no roll and raise no alert.
     pub ignore: Vec<PathPrefix>,
+}
+
+impl TrafficPolicy {
+    /// Where a release is compared with the past.
+    pub fn tolerance(&self) -> Percent {
+        self.tolerance.unwrap_or(Percent::new(50))
+    }
+
+    /// The old container shows what fails anyway, so a smaller share proves a fault.
+    pub fn trial_tolerance(&self) -> Percent {
+        self.tolerance.unwrap_or(Percent::new(20))
+    }
 }
 
 impl Default for TrafficPolicy {
@@ -33,7 +47,7 @@ impl Default for TrafficPolicy {
             gate: true,
             alert: true,
             roll_back: false,
-            tolerance: Percent::new(50),
+            tolerance: None,
             warm_up: Seconds::new(10),
             ignore: Vec::new(),
         }

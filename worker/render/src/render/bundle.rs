@@ -36,7 +36,7 @@ use super::unread::{how_to_update, unread};
 use super::users::unusable_users;
 use super::vars::{at_override, overrides};
 use super::worker_login::ended_logins;
-use super::{application_files, gate_values, request_counter, zone_values};
+use super::{application_files, gate_values, node_programs, zone_values};
 use crate::component::{Components, Folder};
 
 /// Has a bundle only where no finding is an error.
@@ -114,7 +114,8 @@ pub fn render(inputs: Inputs<'_>, cache: &mut RenderCache) -> RenderResult {
 /// The offers that a release records of its own node.
 fn add_offers(offered: &Offered, meta: &mut ReleaseMeta) {
     meta.application_files = application_files::of_node(&offered.application_files, &meta.node);
-    meta.request_counter = request_counter::of_node(&offered.request_counters, &meta.node);
+    meta.request_counter = node_programs::request_counter(&offered.request_counters, &meta.node);
+    meta.trials = node_programs::trials(&offered.trials, &meta.node);
 }
 
 fn before_rendering(inputs: &Inputs<'_>, engines: &Engines<'_>) -> Findings {

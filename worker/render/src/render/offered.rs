@@ -30,7 +30,7 @@ use super::owner_lines::ReadOnce;
 use super::port_collisions::collisions;
 use super::remarks::remarks;
 use super::values::{Named, named};
-use super::{application_files, request_counter};
+use super::{application_files, node_programs};
 use crate::component::offers::{CAUTIONS, PORTS, SHOWS};
 use crate::component::{Folder, secret_sources};
 
@@ -39,6 +39,7 @@ pub(super) struct Offered {
     pub(super) ports: Vec<OfferedPort>,
     pub(super) application_files: Vec<Value>,
     pub(super) request_counters: Vec<Value>,
+    pub(super) trials: Vec<Value>,
     pub(super) remarks: Remarks,
     /// What each component's templates see.
     values: BTreeMap<ComponentName, Arc<Named>>,
@@ -102,7 +103,8 @@ impl Offered {
             live.filter_map(|it| field(it, "name")),
         ));
         let application_files = entries(application_files::LIST).to_vec();
-        let request_counters = entries(request_counter::LIST).to_vec();
+        let request_counters = entries(node_programs::REQUEST_COUNTERS).to_vec();
+        let trials = entries(node_programs::TRIALS).to_vec();
         let remarks = remarks(entries(SHOWS), entries(CAUTIONS));
         let secrets = offered_secrets(inputs, &lists);
         let values = values(inputs, engines, lists, &mut findings);
@@ -110,6 +112,7 @@ impl Offered {
             ports,
             application_files,
             request_counters,
+            trials,
             remarks,
             values,
             secrets,

@@ -8,6 +8,7 @@ use windlass_adapters::store::accepted::Acceptance;
 use windlass_engine::plan::{Plan, TrafficGate};
 use windlass_engine::releases::{RollCause, RollChoice};
 use windlass_engine::roll::history::narrow_reasons;
+use windlass_engine::traffic::order_trials;
 use windlass_model::ids::ClusterName;
 use windlass_model::model::Model;
 
@@ -173,6 +174,7 @@ impl<F: Fleet> Reconciler<F> {
         let gate = traffic_gate(model, bundle, &plan, &accepted);
         let gate = self.without_rollbacks(gate, model).await;
         gate.store_in(&mut plan);
+        order_trials(bundle, &mut plan);
         Ok(plan)
     }
 

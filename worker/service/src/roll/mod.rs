@@ -32,6 +32,7 @@ mod signals;
 pub mod take_back;
 pub(crate) mod trace;
 mod traffic_soak;
+mod trials;
 pub(crate) mod turns;
 
 #[cfg(test)]

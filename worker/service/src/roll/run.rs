@@ -240,6 +240,10 @@ where
                     {
                         *deferred = Box::pin(deferred_rollbacks(&self.executor, nodes)).await;
                     }
+                    // After a fence, the containers belong to a newer roll.
+                    if self.state.fenced().is_none() && !self.state.is_untouched() {
+                        Box::pin(self.executor.trial_nodes().end()).await;
+                    }
                     return Ok(Started::Finished(outcome));
                 }
                 RollStep::Record(event) => {

@@ -1,4 +1,4 @@
-//! Reads the edges' counts during a soak, for as long as `TrafficSoak` wants them.
+//! Reads the nodes' trials and the edges' counts during a soak, for as long as the engine wants them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,11 +8,13 @@ use windlass_adapters::ports::{NodeWriter, Prober};
 use windlass_engine::plan::{GatedSite, Plan, TrafficGate};
 use windlass_engine::roll::{Hold, RollEvent};
 use windlass_engine::traffic::{
-    CountQuery, EdgeCount, SoakReading, SoakStep, TrafficSoak, TurnNodes,
+    CountQuery, EdgeCount, FailingRoute, SoakReading, SoakStep, Suspicion, TrafficSoak, TrialStep,
+    Trials, TurnNodes,
 };
 use windlass_model::gate::Probe;
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
+use windlass_model::model::names::Label;
 use windlass_model::model::regressions::RegressionId;
 use windlass_model::release::Bundle;
 use windlass_report::report::traffic::{awaited, soak_failure};
@@ -45,6 +47,8 @@ pub fn traffic_gate(
 struct Counting<'a, N, P> {
     executor: &'a StepExecutor<N, P>,
     gate: &'a TrafficGate,
+    /// The soak's start.
+    began: Instant,
     /// An edge that has failed is not waited for again.
     failed: BTreeSet<NodeName>,
     /// Why an edge's counts were missing or too low.
@@ -65,42 +69,85 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let Some(gate) = gate.filter(|_| hold.at_least > 0) else {
             return Ok(BTreeMap::new());
         };
-        let began = Instant::now();
+        let (began, deadline) = (Instant::now(), self.plan.timing.healthy_deadline);
         let nodes = TurnNodes::new(&self.plan, &hold.node, pending);
-        let deadline = self.plan.timing.healthy_deadline;
-        let age = || u32::try_from(began.elapsed().as_secs()).unwrap_or(u32::MAX);
-        let mut soak = TrafficSoak::new(gate, nodes, hold.at_least, deadline);
-        let mut counting = Counting {
+        let mut trials = Trials::new(gate, &nodes, hold.at_least, deadline);
+        let reports = self.trial_nodes().reports().await;
+        trials.add(0, &reports);
+        let tried = trials.sites();
+        let is_unknown = |node| nodes.new.contains(node) && !reports.contains_key(node);
+        let has_trials = !tried.is_empty() || self.plan.trial_programs.keys().any(is_unknown);
+        let soak = TrafficSoak::new(gate, nodes, hold.at_least, deadline).beside_trials(tried);
+        let counting = || Counting {
             executor: self,
             gate,
+            began,
             failed: BTreeSet::new(),
             uncounted: BTreeMap::new(),
             until: BTreeMap::new(),
         };
+        let trying = async {
+            match has_trials {
+                true => self.follow_trials(trials, hold, counting()).await,
+                false => Ok(()),
+            }
+        };
+        match tokio::try_join!(trying, self.follow_soak(soak, hold, counting())) {
+            Ok(((), uncounted)) => Ok(uncounted),
+            Err(found) => {
+                let site = gate.sites.get(&found.site);
+                let error = self.last_error(&hold.node, site).await;
+                let error = site
+                    .and_then(|it| it.stack.as_deref())
+                    .zip(error.as_deref());
+                Err(Box::new(soak_failure(&hold.node, &found, error)))
+            }
+        }
+    }
+
+    async fn follow_trials(
+        &self,
+        mut trials: Trials<'_>,
+        hold: &Hold,
+        mut counting: Counting<'_, N, P>,
+    ) -> Result<(), Box<FailingRoute>> {
+        let nodes = self.trial_nodes();
+        loop {
+            match trials.advance() {
+                TrialStep::Pass => return Ok(()),
+                TrialStep::Fail(found, withdrawal) => {
+                    nodes.steer(&withdrawal).await;
+                    return Err(Box::new(found));
+                }
+                TrialStep::Steer(steering) => nodes.steer(&steering).await,
+                TrialStep::Baseline(sites) => {
+                    trials.add_baseline(&sites, counting.baseline(&sites).await.values());
+                }
+                TrialStep::Read { at, suspicion } => {
+                    self.show(hold, suspicion.as_ref());
+                    let at = counting.sleep_until(at).await;
+                    trials.add(at, &nodes.reports().await);
+                }
+            }
+        }
+    }
+
+    async fn follow_soak(
+        &self,
+        mut soak: TrafficSoak<'_>,
+        hold: &Hold,
+        mut counting: Counting<'_, N, P>,
+    ) -> Result<BTreeMap<NodeName, String>, Box<FailingRoute>> {
         loop {
             match soak.next() {
                 SoakStep::Pass => return Ok(counting.uncounted),
-                SoakStep::Fail(found) => {
-                    let Some(site) = gate.sites.get(&found.site) else {
-                        return Ok(counting.uncounted);
-                    };
-                    let error = self.last_error(&hold.node, site).await;
-                    let error = site.stack.as_deref().zip(error.as_deref());
-                    return Err(Box::new(soak_failure(&hold.node, &found, error)));
-                }
+                SoakStep::Fail(found) => return Err(Box::new(found)),
                 SoakStep::Baseline(sites) => {
-                    let roll_age = self.clock.now().duration_since(self.roll_began).as_secs();
-                    let query = TrafficSoak::baseline_query(sites.clone(), roll_age, age().into());
-                    soak.add_baseline(&sites, counting.all(|_| query.clone()).await.values());
+                    soak.add_baseline(&sites, counting.baseline(&sites).await.values());
                 }
                 SoakStep::Count { at, suspicion } => {
-                    if let Some(seen) = suspicion.as_ref().map(awaited) {
-                        let (node, label, seen) = (&hold.node, LABEL, seen.as_str());
-                        self.observer
-                            .waiting(node, Some(&AwaitedGate { node, label, seen }));
-                    }
-                    sleep_until(began + Duration::from_secs(at.into())).await;
-                    let at = age();
+                    self.show(hold, suspicion.as_ref());
+                    let at = counting.sleep_until(at).await;
                     let edges = counting.further(at).await;
                     // Afterwards, so that it notices what the counts already show.
                     let is_degraded =
@@ -112,6 +159,14 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
                     });
                 }
             }
+        }
+    }
+
+    fn show(&self, hold: &Hold, suspicion: Option<&Suspicion>) {
+        if let Some(seen) = suspicion.map(awaited) {
+            let (node, label, seen) = (&hold.node, LABEL, seen.as_str());
+            self.observer
+                .waiting(node, Some(&AwaitedGate { node, label, seen }));
         }
     }
 
@@ -129,8 +184,8 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         join_all(results).await.iter().any(|result| !result.ok)
     }
 
-    async fn last_error(&self, node: &NodeName, site: &GatedSite) -> Option<String> {
-        let script = site.error_script.as_ref()?;
+    async fn last_error(&self, node: &NodeName, site: Option<&GatedSite>) -> Option<String> {
+        let script = site?.error_script.as_ref()?;
         let (status, output) = self.nodes.run(node, script, ERROR_SECONDS).await.ok()?;
         let line = output.lines().rfind(|line| !line.trim().is_empty());
         Some(
@@ -143,6 +198,27 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
 }
 
 impl<N: NodeWriter, P> Counting<'_, N, P> {
+    fn age(&self) -> u32 {
+        u32::try_from(self.began.elapsed().as_secs()).unwrap_or(u32::MAX)
+    }
+
+    /// Returns the soak's age, which is higher if that second has passed.
+    async fn sleep_until(&self, age: u32) -> u32 {
+        sleep_until(self.began + Duration::from_secs(age.into())).await;
+        self.age()
+    }
+
+    async fn baseline(&mut self, sites: &[Label]) -> BTreeMap<NodeName, EdgeCount> {
+        let executor = self.executor;
+        let roll_age = executor
+            .clock
+            .now()
+            .duration_since(executor.roll_began)
+            .as_secs();
+        let query = TrafficSoak::baseline_query(sites.to_vec(), roll_age, self.age().into());
+        self.all(|_| query.clone()).await
+    }
+
     /// The requests since the last reading. `age`: the seconds since the soak began.
     async fn further(&mut self, age: u32) -> BTreeMap<NodeName, EdgeCount> {
         let (until, start) = (self.until.clone(), -i64::from(age));

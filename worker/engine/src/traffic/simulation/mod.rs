@@ -1,6 +1,8 @@
 //! Plays seeded traffic against the code that a worker runs. docs/traffic.md states the rates, which
 //! the tests print.
 
+mod proxy;
 mod roll;
 mod tests;
+mod trial;
 mod world;

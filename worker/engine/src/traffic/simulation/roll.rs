@@ -13,10 +13,10 @@ use crate::traffic::{
 };
 
 /// The defaults of `min_healthy_time` and `healthy_deadline`.
-const SOAK: u32 = 10;
-const DEADLINE: u32 = 120;
+pub(super) const SOAK: u32 = 10;
+pub(super) const DEADLINE: u32 = 120;
 /// When the last of three nodes soaks. The second does not, as with `soak_turns: canary`.
-const LAST_SOAK: i64 = 120;
+pub(super) const LAST_SOAK: i64 = 120;
 /// The clock's time at the world's second 0, which is not a whole minute.
 const EPOCH: i64 = 1_800_000_017;
 
@@ -29,12 +29,16 @@ pub(super) enum RollEnd {
     StoppedLater,
 }
 
-fn name(node: usize) -> NodeName {
+pub(super) fn name(node: usize) -> NodeName {
     format!("vps{node}").parse().unwrap()
 }
 
 /// `offset` turns the query's times into the world's.
-fn count(world: &mut World, query: &CountQuery, offset: i64) -> BTreeMap<NodeName, EdgeCount> {
+pub(super) fn count(
+    world: &mut World,
+    query: &CountQuery,
+    offset: i64,
+) -> BTreeMap<NodeName, EdgeCount> {
     let mut edges = BTreeMap::new();
     for node in 0..world.switches.len() {
         let mut count = EdgeCount::default();
@@ -50,33 +54,47 @@ fn count(world: &mut World, query: &CountQuery, offset: i64) -> BTreeMap<NodeNam
 
 pub(super) fn roll(world: &mut World) -> RollEnd {
     let all = world.switches.len();
-    let first = match soak(world, 0, 1) {
+    let first = match soak(world, 0, 1, false) {
         Ok(prolonged) => prolonged,
         Err(second) => return RollEnd::Stopped(second),
     };
-    match (all > 1).then(|| soak(world, LAST_SOAK, all)) {
+    match (all > 1).then(|| soak(world, LAST_SOAK, all, false)) {
         Some(Err(_)) => RollEnd::StoppedLater,
         Some(Ok(last)) => RollEnd::RolledOut(first + last),
         None => RollEnd::RolledOut(first),
     }
 }
 
-/// The seconds by which it was prolonged, or the one in which it failed.
-fn soak(world: &mut World, began: i64, new_nodes: usize) -> Result<u32, u32> {
+pub(super) fn gate() -> TrafficGate {
     let site = GatedSite {
         at_instances: true,
         migrates: true,
         ..GatedSite::default()
     };
-    let gate = TrafficGate {
+    TrafficGate {
         sites: BTreeMap::from([("shop".parse().unwrap(), site)]),
         ..TrafficGate::default()
-    };
-    let nodes = TurnNodes {
+    }
+}
+
+pub(super) fn turn_nodes(world: &World, new_nodes: usize) -> TurnNodes {
+    TurnNodes {
         new: (0..new_nodes).map(name).collect(),
         old: (new_nodes..world.switches.len()).map(name).collect(),
-    };
-    let (mut soak, mut now) = (TrafficSoak::new(&gate, nodes, SOAK, DEADLINE), 0_u32);
+    }
+}
+
+/// The seconds by which it was prolonged, or the one in which it failed.
+pub(super) fn soak(
+    world: &mut World,
+    began: i64,
+    new_nodes: usize,
+    is_tried: bool,
+) -> Result<u32, u32> {
+    let gate = gate();
+    let tried = gate.sites.keys().filter(|_| is_tried).cloned().collect();
+    let soak = TrafficSoak::new(&gate, turn_nodes(world, new_nodes), SOAK, DEADLINE);
+    let (mut soak, mut now) = (soak.beside_trials(tried), 0_u32);
     loop {
         let second = began + i64::from(now);
         match soak.next() {

@@ -2,6 +2,7 @@ use std::ops::Range;
 use std::thread;
 
 use super::roll::{RollEnd, roll, watch};
+use super::trial::tried_roll;
 use super::world::World;
 
 /// Plays each seed, on two threads.
@@ -21,8 +22,45 @@ fn median<T: Ord + Copy>(mut values: Vec<T>) -> T {
 }
 
 #[test]
-fn good_releases_are_rolled_out() {
-    let ends = results(20_000, |mut world| roll(&mut world));
+fn good_releases_pass_their_trials() {
+    are_rolled_out(&results(20_000, |mut world| tried_roll(&mut world).0));
+}
+
+#[test]
+fn good_releases_pass_their_soaks() {
+    are_rolled_out(&results(20_000, |mut world| roll(&mut world)));
+}
+
+#[test]
+fn a_trial_stops_a_bad_release_after_few_requests() {
+    for (rate, failing, hangs, least, most_cost) in [
+        (4.0, 1.0, false, 990, 20),
+        (200.0, 1.0, false, 990, 20),
+        (1.0, 1.0, false, 990, 20),
+        (4.0, 1.0, true, 950, 20),
+        (4.0, 1.0 / 3.0, false, 950, 40),
+    ] {
+        let ends = results(1000, |mut world| {
+            world.break_route(rate, failing);
+            world.hangs = hangs;
+            tried_roll(&mut world)
+        });
+        let stopped = ends.into_iter().filter_map(|(end, cost)| match end {
+            RollEnd::Stopped(second) => Some((second, cost)),
+            _ => None,
+        });
+        let (seconds, costs): (Vec<_>, Vec<_>) = stopped.unzip();
+        let (stopped, cost) = (seconds.len(), median(costs));
+        println!(
+            "{rate} a second, failing {failing:.2}, hanging {hangs}: {stopped} of 1,000 stopped, \
+             half within {} s and {cost} requests",
+            median(seconds)
+        );
+        assert!(stopped >= least && cost <= most_cost);
+    }
+}
+
+fn are_rolled_out(ends: &[RollEnd]) {
     let stopped = ends.iter().enumerate();
     let stopped = stopped.filter(|(_, end)| !matches!(end, RollEnd::RolledOut(_)));
     let seeds = Vec::from_iter(stopped.map(|(seed, _)| seed));
@@ -38,7 +76,7 @@ fn good_releases_are_rolled_out() {
 }
 
 #[test]
-fn a_route_with_a_request_a_second_stops_its_release_at_the_first_node() {
+fn a_soak_stops_a_route_with_a_request_a_second_at_the_first_node() {
     for (failing, least) in [(1.0, 1900), (0.8, 1600)] {
         let ends = results(2000, |mut world| {
             world.break_route(1.0, failing);

@@ -86,6 +86,8 @@ pub(super) struct World {
     /// For how many seconds a new container fails which share of its requests.
     pub(super) warm_up: (f64, f64),
     pub(super) failover: Option<Failover>,
+    /// The broken route's requests get no answer.
+    pub(super) hangs: bool,
     nuisances: Vec<Nuisance>,
 }
 
@@ -116,17 +118,27 @@ impl World {
             pages,
             warm_up,
             failover,
+            hangs: false,
         }
     }
 
     /// Adds a route that the release breaks.
     pub(super) fn break_route(&mut self, rate: f64, share: f64) {
         self.pages.push(Page {
-            route: RequestRoute::new("POST", "/orders/*"),
+            route: Self::broken_route(),
             rate,
             usual: self.dice.within(0.0..0.05),
             broken: Some(share),
         });
+    }
+
+    pub(super) fn broken_route() -> RequestRoute {
+        RequestRoute::new("POST", "/orders/*")
+    }
+
+    pub(super) fn is_broken(&self, route: &RequestRoute) -> bool {
+        let last = self.pages.last();
+        last.is_some_and(|page| page.broken.is_some() && page.route == *route)
     }
 
     pub(super) fn rows(
@@ -135,12 +147,27 @@ impl World {
         period: usize,
         during: &Range<f64>,
     ) -> Vec<CountedRow> {
+        self.rows_with_switch(node, self.switches[node], period, during)
+    }
+
+    /// The answers of the container that the node has kept.
+    pub(super) fn rows_of_old(&mut self, node: usize, during: &Range<f64>) -> Vec<CountedRow> {
+        self.rows_with_switch(node, f64::INFINITY, 0, during)
+    }
+
+    fn rows_with_switch(
+        &mut self,
+        node: usize,
+        switch: f64,
+        period: usize,
+        during: &Range<f64>,
+    ) -> Vec<CountedRow> {
         let mut routes: BTreeMap<RequestRoute, RouteSums> = BTreeMap::new();
         for index in 0..self.pages.len() {
             let page = &self.pages[index];
             let (all, failing) = (
                 during.end - during.start,
-                self.failing_seconds(page, node, during),
+                self.failing_seconds(page, switch, during),
             );
             let (route, rate) = (page.route.clone(), page.rate);
             let tally = Tally {
@@ -172,14 +199,12 @@ impl World {
             instance: format!("vps{node}"),
             route,
             sums,
-            retried: 0,
         });
         rows.collect()
     }
 
     /// The integral of the failing share.
-    fn failing_seconds(&self, page: &Page, node: usize, during: &Range<f64>) -> f64 {
-        let switch = self.switches[node];
+    fn failing_seconds(&self, page: &Page, switch: f64, during: &Range<f64>) -> f64 {
         let warming = switch..switch + self.warm_up.0;
         let outage = self
             .failover

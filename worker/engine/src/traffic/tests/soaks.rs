@@ -123,11 +123,6 @@ fn a_route_that_worked_fails_the_turn() {
         )
     };
     let both = "1 vps1 POST /orders/* 0 4, 1 vps2 POST /orders/* 0 4";
-    let retried = |_| {
-        let mut count = count("1 vps2 GET /a 4 0", 0);
-        count.rows[0].retried = 4;
-        count
-    };
     for (what, case, end) in [
         ("a typo", case(WORKED, FAILS), "19 POST /orders/*"),
         (
@@ -165,11 +160,6 @@ fn a_route_that_worked_fails_the_turn() {
                 "1 vps1 GET /a 0 1, 1 vps1 GET /b 0 1, 1 vps1 GET /c 0 1",
             ),
             "19 the site",
-        ),
-        (
-            "hidden by retries",
-            case("2 - GET /a 99 0", "").with(|it| it.reading = Box::new(retried)),
-            "19 GET /a",
         ),
         (
             "a migration",

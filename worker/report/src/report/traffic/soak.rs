@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use windlass_engine::regression::Regression;
 use windlass_engine::roll::{RollEvent, TurnAction};
-use windlass_engine::traffic::{FailingRoute, Suspicion};
+use windlass_engine::traffic::{Control, FailingRoute, Suspicion};
 use windlass_model::ids::NodeName;
 use windlass_model::reason::ExplainedFailure;
 
@@ -49,22 +49,26 @@ pub fn soak_failure(
     error: Option<(&str, &str)>,
 ) -> RollEvent {
     let (after, before) = (failures(found), failed_of(found.before));
+    let (place, against) = match &found.control {
+        Control::Past => (node, format!("against {before} before")),
+        Control::OldContainer(place) => (place, format!("against {before} with the old version")),
+    };
     let message = match error {
         Some((stack, cause)) => ExplainedFailure {
-            headline: &format!("{after} on {node}, against {before} before"),
+            headline: &format!("{after} on {place}, {against}"),
             cause,
             command: Some(&format!("windlass app logs {stack} --failed")),
             remedy: None,
         }
         .as_fatal(),
-        None => format!("{node}: {after}, against {before} before"),
+        None => format!("{place}: {after}, {against}"),
     };
     RollEvent::Failed {
         node: node.clone(),
         act: TurnAction::Soak,
         what: Regression::FAILURE.to_owned(),
         message,
-        log: vec![Regression::entry(&found.id(), &format!("{node}: {after}"))],
+        log: vec![Regression::entry(&found.id(), &format!("{place}: {after}"))],
         culprit: None,
     }
 }

@@ -258,6 +258,7 @@ impl RollFixture {
             application_roll: None,
             postponed_soaks: PostponedSoaks::default(),
             traffic_gate: None,
+            trial_programs: BTreeMap::new(),
             baseline: None,
         }
     }
