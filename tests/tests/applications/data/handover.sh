@@ -3,6 +3,8 @@
 # Neither has a health check or stops gracefully.
 # shellcheck source=tests/tests/applications/data/owner.sh
 . "$(dirname "${BASH_SOURCE[0]}")/owner.sh"
+# shellcheck source=tests/tests/applications/data/trials.sh
+. "$(dirname "${BASH_SOURCE[0]}")/trials.sh"
 
 page() { on vps1 "curl -fsm 5 -H 'Host: $1.example.org' '${2:-127.0.0.1}'"; }
 serves() { [ "$(page direct), $(page proxied)" = "notes $1, notes $1" ]; }
@@ -237,6 +239,12 @@ an_update_with_a_new_tag_is_rolled_back() {
     is_as_released
 }
 
+the_update_is_rolled_out() {
+    windlass component update stacks haproxy
+    rm -r stacks/notes sites/*
+    roll
+}
+
 is_as_released() {
     eventually serves 2
     # nginx takes its addresses in turn.
@@ -251,7 +259,7 @@ cases=(
     a_release_waits_neither_for_the_interval_nor_for_the_old_container
     the_port_of_another_program_is_refused the_port_follows_a_crash_and_a_restart_of_docker a_restore_pauses_and_resumes_twins
     the_owner_chooses_stop_first a_return_to_the_older_component_is_rolled_back the_older_component_takes_the_port_back
-    an_update_with_a_new_tag_is_rolled_back
+    an_update_with_a_new_tag_is_rolled_back the_update_is_rolled_out releases_are_tried
 )
 for case in "${cases[@]}"; do
     step "${case//_/ }"

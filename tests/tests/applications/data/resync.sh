@@ -2,6 +2,8 @@
 # The commands that alerts advise for a broken member or a new machine keep its files and volumes. A member that was cut off catches up.
 # shellcheck source=tests/tests/applications/data/owner.sh
 . "$(dirname "$0")/owner.sh"
+# shellcheck source=tests/tests/applications/data/trials.sh
+. "$(dirname "$0")/trials.sh"
 
 resync() { windlass resync "$1" vps3 --confirm vps3; }
 has_page() { [ "$(on vps3 'windlass-stacks exec wiki web sh -c "cat /a/file"')" = page ]; }
@@ -10,6 +12,7 @@ runs() { [ "$(on vps3 'windlass-stacks exec wiki web sh -c "cat /version"')" = "
 windlass component add gluster >/dev/null
 sed -i 's/\[swarm/&, gluster/' nodes/vps?.yaml
 set_up 'deadline: 20s'
+releases_are_tried
 faulty_registries
 stack wiki <<'END'
 services:
