@@ -1,18 +1,23 @@
 #!/usr/bin/python3
 """followed.py LAB ROUNDS NODE=INIT_PID...: times releases in the cluster of followed.sh, and prints a line of JSON for each.
 
+It then counts the orders that each kind of bad release fails.
+
 The first node has the worker. The baseline builds the same application there, and updates a service of its own.
 """
 
 import hmac
+import itertools
 import json
 import re
 import sqlite3
 import subprocess
 import sys
+import threading
 import time
 import uuid
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
@@ -132,9 +137,9 @@ def git(*arguments: str) -> None:
     run("git", "-C", APPLICATION, *arguments)
 
 
-def commit_version() -> str:
+def commit_version(fault: str = "") -> str:
     """First waits until a push would stand alone."""
-    file, version = APPLICATION / "version", uuid.uuid4().hex
+    file, version = APPLICATION / "version", f"{fault}-{uuid.uuid4().hex}"
     pushed = (APPLICATION / ".git/refs/remotes/origin/main").stat().st_mtime
     time.sleep(max(0.0, pushed + POLL_SECONDS + SECONDS_BETWEEN_PUSHES - time.time()))
     file.write_text(version)
@@ -177,10 +182,64 @@ def command(scenario: str, text: str, *arguments: str) -> None:
         sys.exit(f"{scenario} failed")
 
 
-def build_baseline() -> str:
+def order() -> bool:
+    request = Request(f"http://10.81.{LAB}.1{FIRST[-1]}/orders/1", b"", {"Host": "shop.example.org"})
+    try:
+        return bool(fetch(request))
+    except OSError:
+        return False
+
+
+@contextmanager
+def orders(rate: int) -> Iterator[list[Future[bool]]]:
+    """They keep their rate whether or not the shop answers."""
+    sent: list[Future[bool]] = []
+    has_ended, began = threading.Event(), time.monotonic()
+    with ThreadPoolExecutor(10 * rate) as pool:
+
+        def send() -> None:
+            for count in itertools.count():
+                if has_ended.wait(max(began + count / rate - time.monotonic(), 0)):
+                    return
+                sent.append(pool.submit(order))
+
+        (sender := threading.Thread(target=send)).start()
+        try:
+            yield sent
+        finally:
+            has_ended.set()
+            sender.join()
+
+
+def print_cost(fault: str, rate: int, failed: int | None) -> None:
+    """`failed` is None if the release stays."""
+    result = {"fault": fault, "nodes": len(INIT_PIDS), "rate": rate, "failed": failed}
+    print(json.dumps(result), flush=True)
+    print(result, file=sys.stderr)
+
+
+def push_fault(fault: str, rate: int) -> None:
+    commit_version(fault)
+    before = last_report()["commit"]
+    with orders(rate) as sent:
+        git("push", "--quiet")
+        wait_until(lambda: last_report()["commit"] != before, "the roll is reported")
+    is_undone = last_report()["outcome"] == "rolled-back"
+    print_cost(fault, rate, sum(not answer.result() for answer in sent) if is_undone else None)
+
+
+def baseline_fault() -> None:
+    """The script sees no visitor, so it matters only whether it keeps the release."""
+    image = build_baseline("typo")
+    on_first(f"docker service update --quiet --no-resolve-image --update-failure-action rollback --image {image} bare")
+    stays = image in on_first("docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' bare")
+    print_cost("typo, with the script", 0, None if stays else 0)
+
+
+def build_baseline(fault: str = "") -> str:
     image = f"{DESK}:5001/bare:{uuid.uuid4().hex}"
     push = f"docker push --quiet {image}" if len(INIT_PIDS) > 1 else ""
-    on_first(f"cd /root/bare; echo {image} >version; docker build --quiet --tag {image} .; {push}")
+    on_first(f"cd /root/bare; echo {fault}-{image} >version; docker build --quiet --tag {image} .; {push}")
     return image
 
 
@@ -228,3 +287,10 @@ with baseline_service():
         else:
             push_with_webhook()
         baseline()
+    baseline_fault()
+for bad_release in itertools.product(("typo", "crash", "hang"), (4, 200)):
+    push_fault(*bad_release)
+# The next measurement begins with a version that works.
+repaired = commit_version()
+git("push", "--quiet")
+all_serve(repaired)

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::applications::IdleNode;
 use super::checks::{CheckTime, RepositorySize};
 use super::first_push::RUNNING;
-use super::followed::{Occasion, served};
+use super::followed::{Occasion, highest_cost, served};
 use super::report::Report;
 
 /// The name, the highest value that meets it, and the measured value.
@@ -42,6 +42,14 @@ const AIMS: &[Aim] = &[
     ),
     ("its checks and timers, % of a core", 1.0, |report| {
         highest(report, |node| node.windlass_cpu_percent)
+    }),
+    (
+        "orders that a bad release fails, at 4 a second",
+        20.0,
+        |it| highest_cost(&it.fault_costs, 4),
+    ),
+    ("the same at 200 a second", 40.0, |it| {
+        highest_cost(&it.fault_costs, 200)
     }),
     ("a release that answers 500, s to its error", 15.0, |it| {
         it.failing_tag_seconds

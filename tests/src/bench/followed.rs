@@ -49,12 +49,31 @@ pub struct TimedRelease {
     phases: Vec<(String, f64)>,
 }
 
-/// A later failure keeps the releases that were timed.
+/// The orders that a bad release has failed.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FaultCost {
+    fault: String,
+    nodes: usize,
+    /// Orders a second.
+    rate: u32,
+    /// `None` if the release was not rolled back.
+    failed: Option<u32>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum ResultLine {
+    Release(TimedRelease),
+    Fault(FaultCost),
+}
+
+/// A later failure keeps what was measured.
 pub fn followed(
     program: &Path,
     rounds: usize,
     log: &Path,
     releases: &mut Vec<TimedRelease>,
+    costs: &mut Vec<FaultCost>,
 ) -> Result<()> {
     let image = Said::of(&mut Command::new(recipes().join("../lab/images/node.sh")))?;
     ensure!(image.code == Some(0), "{image}");
@@ -73,7 +92,10 @@ pub fn followed(
         .stderr(File::create(log)?)
         .output()?;
     for line in String::from_utf8(output.stdout)?.lines() {
-        releases.push(serde_json::from_str(line)?);
+        match serde_json::from_str(line)? {
+            ResultLine::Release(release) => releases.push(release),
+            ResultLine::Fault(cost) => costs.push(cost),
+        }
     }
     ensure!(output.status.success(), "see {}", log.display());
     Ok(())
@@ -126,6 +148,32 @@ pub(super) fn table(text: &mut String, releases: &[TimedRelease]) {
             shown(&|round| Some(round.served)),
             shown(&|round| Some(round.reported)),
             phases.join("; ")
+        );
+    }
+    text.push('\n');
+}
+
+/// Of the dearest fault at this rate; infinite if one stayed.
+pub(super) fn highest_cost(costs: &[FaultCost], rate: u32) -> Option<f64> {
+    let alike = costs.iter().filter(|cost| cost.rate == rate);
+    let failed = alike.map(|cost| cost.failed.map_or(f64::INFINITY, f64::from));
+    failed.reduce(f64::max)
+}
+
+pub(super) fn cost_table(text: &mut String, costs: &[FaultCost]) {
+    if costs.is_empty() {
+        return;
+    }
+    text.push_str("| Nodes | Bad release | Orders a second | Failed orders |\n|--:|---|--:|--:|\n");
+    for cost in costs {
+        let rate = Some(cost.rate).filter(|rate| *rate > 0);
+        let rate = rate.map(|rate| rate.to_string()).unwrap_or_default();
+        let failed = cost.failed.map(|failed| failed.to_string());
+        let failed = failed.as_deref().unwrap_or("all, until it is reverted");
+        _ = writeln!(
+            text,
+            "| {} | {} | {rate} | {failed} |",
+            cost.nodes, cost.fault
         );
     }
     text.push('\n');

@@ -34,7 +34,7 @@ pub use checks::{CheckTime, RepositorySize, check_time};
 pub use default_policy::{DefaultPolicy, default_policy};
 pub use edge::{EdgeLoad, edge};
 pub use first_push::{Milestone, first_push};
-pub use followed::{TimedRelease, followed};
+pub use followed::{FaultCost, TimedRelease, followed};
 pub use hooks::{Hooks, hooks};
 pub use idle::{Idle, idle};
 pub use imports::{ImportTime, imports};

@@ -9,7 +9,7 @@ use super::checks::{self, CheckTime};
 use super::default_policy::DefaultPolicy;
 use super::edge::EdgeLoad;
 use super::first_push::Milestone;
-use super::followed::{self, TimedRelease};
+use super::followed::{self, FaultCost, TimedRelease};
 use super::hooks::Hooks;
 use super::idle::Idle;
 use super::imports::{self, ImportTime};
@@ -34,6 +34,7 @@ pub struct Report {
     pub hooks: Option<Hooks>,
     pub pushes: Option<Pushes>,
     pub followed: Vec<TimedRelease>,
+    pub fault_costs: Vec<FaultCost>,
     pub new_tag: Option<NewTag>,
     /// From the push of a release that answers 500 until its error is shown.
     pub failing_tag_seconds: Option<f64>,
@@ -63,6 +64,7 @@ pub fn markdown(report: &Report) -> String {
     let mut text = String::new();
     machine(&mut text, &report.machine);
     followed::table(&mut text, &report.followed);
+    followed::cost_table(&mut text, &report.fault_costs);
     for scenario in Scenario::NEARBY {
         nodes(&mut text, scenario, &report.nodes);
     }

@@ -323,7 +323,13 @@ impl Sections<'_> {
         let rounds = run.rounds_of(Part::Followed);
         self.section("a followed application", rounds, |report| {
             let log = run.logs.join("followed.log");
-            followed(&run.windlass, rounds, &log, &mut report.followed)
+            followed(
+                &run.windlass,
+                rounds,
+                &log,
+                &mut report.followed,
+                &mut report.fault_costs,
+            )
         });
         // Each has its own lab, so that neither result depends on which parts are selected.
         self.section("a new tag", run.rounds_of(Part::NewTag), |report| {
