@@ -8,6 +8,7 @@
 
 pub mod acme;
 mod announced_pushes;
+pub mod app_history;
 pub mod certificates;
 pub mod config;
 pub mod daemon;

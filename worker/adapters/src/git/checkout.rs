@@ -108,6 +108,15 @@ pub fn snapshot_rev(dir: &Path, rev: &str) -> Result<Snapshot, GitError> {
     tree::snapshot_of(&repository, &commit, &folder(&repository, &dir)).map_err(none)
 }
 
+/// The repository that `dir` is in, and the path of `dir` in it.
+pub(super) fn repository_and_folder(dir: &Path) -> Result<(Repository, String), GitError> {
+    libgit2::apply();
+    let dir = canonical(dir)?;
+    let repository = repository_for(&dir, "HEAD")?;
+    let folder = folder(&repository, &dir);
+    Ok((repository, folder))
+}
+
 /// The result of merging `head`, or without one the working tree, into `base`. All new objects stay
 /// in memory, so nothing is written to the repository.
 pub fn merged(dir: &Path, base: &str, head: Option<&str>) -> Result<Merged, GitError> {

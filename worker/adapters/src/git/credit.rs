@@ -16,12 +16,16 @@ pub(super) fn of(mirror: &Mirror, commits: Vec<String>) -> Result<Vec<Credited>,
     let repository = mirror.open()?;
     let credited = commits.into_iter().filter_map(|id| {
         let commit = find(&repository, &id).ok()?;
-        let author = cut(&String::from_utf8_lossy(commit.author().name_bytes()));
+        let author = author(&commit);
         let message = String::from_utf8_lossy(commit.message_bytes());
         let title = title(&message).filter(|_| commit.parent_count() > 1);
         Some((id, author, title.map(cut)))
     });
     Ok(credited.collect())
+}
+
+pub(super) fn author(commit: &git2::Commit<'_>) -> String {
+    cut(&String::from_utf8_lossy(commit.author().name_bytes()))
 }
 
 fn cut(text: &str) -> String {

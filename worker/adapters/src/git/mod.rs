@@ -1,6 +1,8 @@
 //! Reads definitions from Git's objects, without a checkout: nothing in a repository is followed,
 //! executed or written to disk.
 
+pub mod app_files;
+mod app_version;
 pub mod blobs;
 pub mod built_in;
 mod cache_files;

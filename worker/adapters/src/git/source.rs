@@ -14,6 +14,7 @@ use windlass_model::release::RolledFiles;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::preview::built_in::BuiltInUpdate;
 
+use super::app_files::AppReader;
 use super::built_in::BuiltInComponents;
 use super::credit::{self, Credited};
 use super::folder_versions::{self, FolderVersions};
@@ -144,6 +145,16 @@ impl GitSource {
         work: impl FnOnce(&MirrorHistory<'_>) -> T + Send + 'static,
     ) -> Result<T, GitError> {
         self.with_mirror(move |mirror| Ok(work(&MirrorHistory::new(mirror))))
+            .await
+    }
+
+    pub async fn with_app<T: Send + 'static>(
+        &self,
+        name: &str,
+        work: impl FnOnce(&mut AppReader) -> T + Send + 'static,
+    ) -> Result<T, GitError> {
+        let name = name.to_owned();
+        self.with_mirror(move |mirror| Ok(work(&mut AppReader::of_mirror(mirror, &name)?)))
             .await
     }
 

@@ -41,7 +41,7 @@ pub(super) fn snapshot_of_tree<'repo>(
     Ok(builder.finish(&above))
 }
 
-fn small_file(repository: &Repository, tree: &Tree<'_>, path: &str) -> Option<Vec<u8>> {
+pub(super) fn small_file(repository: &Repository, tree: &Tree<'_>, path: &str) -> Option<Vec<u8>> {
     let entry = tree.get_path(std::path::Path::new(path)).ok()?;
     let fits = size_of(repository, entry.id()).ok()? <= MAX_FILE_BYTES;
     let id = (fits && entry.filemode() != SYMLINK).then(|| entry.id())?;

@@ -6,15 +6,18 @@ pub fn stack_of(path: &str) -> Option<&str> {
     Some(path.strip_prefix("stacks/")?.split_once('/')?.0)
 }
 
+/// The folders whose files belong to the stack that they are named after.
+pub const NAMED_FOLDERS: [&str; 4] = ["databases", "forwards", "secrets", "sites"];
+
 /// Whether a file can change a release. The README and Git's own files cannot.
 pub(super) fn is_definition(path: &str) -> bool {
     !path.starts_with('.') && !path.starts_with("docs/") && path != "README.md"
 }
 
 /// The stack that a file belongs to, or is named after.
-pub(super) fn application_of<'a>(path: &'a str, stacks: &'a BTreeSet<String>) -> Option<&'a str> {
+pub fn application_of<'a>(path: &'a str, stacks: &'a BTreeSet<String>) -> Option<&'a str> {
     let (folder, file) = path.split_once('/')?;
-    if !["databases", "forwards", "secrets", "sites"].contains(&folder) {
+    if !NAMED_FOLDERS.contains(&folder) {
         return stack_of(path);
     }
     let name = file.replace(['_', '.'], "-");

@@ -4,6 +4,7 @@
 mod backlog;
 mod choice;
 mod files;
+mod history;
 mod record;
 mod reports;
 mod search;
@@ -14,7 +15,11 @@ mod trust;
 
 pub use backlog::{BranchHistory, RENEWAL_TRAILER, ReleaseBacklog};
 pub use choice::{RollCause, RollChoice, RollPurpose, choices};
-pub use files::stack_of;
+pub use files::{NAMED_FOLDERS, application_of, stack_of};
+pub use history::{
+    AppFiles, AppHistory, AppRoll, AppVersion, PastRelease, ReleaseFate, ReleaseRoll, RollEnding,
+    ServedPeriod,
+};
 pub use record::{NodeReleases, PlannedTurns, ReleaseRecord, TrialVerdict};
 pub use reports::{ReleaseEvidence, ReportSummary, ReportedResult, failure_index};
 pub use search::{ChoiceFinding, ChoiceSearch, ChoiceVerdict, PassOverReason};

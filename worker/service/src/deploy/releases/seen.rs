@@ -48,6 +48,17 @@ impl SeenReleases {
         source.cached(FILE)
     }
 
+    /// `None` if a roll has ended since the nodes last answered.
+    pub(crate) async fn current_state(
+        store: &Store,
+        source: &GitSource,
+        cluster: &ClusterName,
+    ) -> Result<Option<ReleaseState>, StoreError> {
+        let seen = Self::load(source);
+        let last = RollStamp::read(store, cluster).await?;
+        Ok((seen.after == last && seen.retry_at.is_none()).then_some(seen.state))
+    }
+
     pub(super) fn of(reading: &ReleaseReading, after: RollStamp) -> Self {
         let nodes = reading.nodes.iter();
         Self {

@@ -1,0 +1,93 @@
+//! An application's history, and the questions that it answers.
+
+use jiff::Timestamp;
+
+use super::app_files::AppFiles;
+
+/// A release is a roll that changes an application's files. A renewed certificate, another
+/// application's push and a repeated attempt are no release.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AppHistory {
+    /// The oldest first.
+    pub releases: Vec<PastRelease>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PastRelease {
+    pub files: AppFiles,
+    /// `None` if the release was found on the nodes, and no report has its roll.
+    pub roll: Option<ReleaseRoll>,
+    pub fate: ReleaseFate,
+    /// `None` if it was never rolled out.
+    pub served: Option<ServedPeriod>,
+}
+
+/// The report of a release's roll.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct ReleaseRoll {
+    /// The report's id in its store.
+    pub report: i64,
+    /// The roll's name, which is the same at every worker.
+    pub name: Option<String>,
+    /// The commit that the report names.
+    pub commit: String,
+    pub started: Timestamp,
+    pub ended: Timestamp,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReleaseFate {
+    RolledOut,
+    /// It serves again, because `windlass rollback` has undone the next release. Its roll is that rollback.
+    Restored,
+    /// It was rolled out, and `windlass rollback` or the web UI has undone its roll.
+    Undone,
+    /// Its roll has failed, and every node has rolled back.
+    Failed,
+    /// Its roll has failed, and some nodes may still run it.
+    Stopped,
+    /// Its roll is tried again, as for an image that is not pushed yet.
+    Waiting,
+    /// It has reached no node.
+    Refused,
+}
+
+/// From the end of one roll to the end of the next. A release gets its first requests earlier, during its roll.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ServedPeriod {
+    /// `None` if no report has the time.
+    pub from: Option<Timestamp>,
+    /// `None` for the running release, and if no report has the time.
+    pub until: Option<Timestamp>,
+}
+
+impl AppHistory {
+    /// The release that serves now.
+    pub fn running(&self) -> Option<&PastRelease> {
+        self.releases.iter().rfind(|it| it.served.is_some())
+    }
+
+    /// The newest release, if it was not rolled out.
+    pub fn unsuccessful(&self) -> Option<&PastRelease> {
+        self.releases.last().filter(|it| it.served.is_none())
+    }
+
+    /// The last release of the version that served before the running one.
+    pub fn previous_version(&self) -> Option<&PastRelease> {
+        self.versions().into_iter().nth_back(1)
+    }
+
+    /// The last release of each version that led to the running one, the oldest first. A return to
+    /// a version drops those after it, so that a second rollback does not undo the first.
+    pub fn versions(&self) -> Vec<&PastRelease> {
+        let mut versions: Vec<&PastRelease> = Vec::new();
+        for release in self.releases.iter().filter(|it| it.served.is_some()) {
+            let is_like = |it: &&PastRelease| it.files.version.is_like(&release.files.version);
+            if let Some(index) = versions.iter().rposition(is_like) {
+                versions.truncate(index);
+            }
+            versions.push(release);
+        }
+        versions
+    }
+}

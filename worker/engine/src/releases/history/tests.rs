@@ -1,0 +1,184 @@
+use jiff::Timestamp;
+use windlass_model::ids::Digest;
+
+use super::*;
+
+/// A capital letter is a version, and what follows it are its settings. Both are also the commit.
+fn files(text: &str) -> AppFiles {
+    let name = text[..1].to_owned();
+    AppFiles {
+        digest: Digest::of(text.as_bytes()),
+        registries: None,
+        version: AppVersion {
+            origins: [("web".to_owned(), name.clone())].into(),
+            name,
+            ..AppVersion::default()
+        },
+        commit: text.to_owned(),
+        subject: String::new(),
+        author: String::new(),
+    }
+}
+
+/// Each roll is a sign for its ending, its files, and after `@` a later commit that it is named
+/// after. A final `^` is a request. Roll N ends in second N. `nodes:A` is what the nodes run.
+fn history(script: &str) -> AppHistory {
+    let (script, live) = script.split_once("nodes:").unwrap_or((script, ""));
+    let rolls = script.split_whitespace().zip(1..).map(|(word, number)| {
+        let (sign, rest) = word.trim_end_matches('^').split_at(1);
+        let (own, commit) = rest.split_once('@').unwrap_or((rest, rest));
+        let ended = Timestamp::from_second(number).unwrap();
+        AppRoll {
+            roll: ReleaseRoll {
+                report: number,
+                name: None,
+                commit: commit.to_owned(),
+                started: ended,
+                ended,
+            },
+            ending: match sign {
+                "+" => RollEnding::RolledOut,
+                "=" => RollEnding::Unchanged,
+                "-" => RollEnding::TakenBack,
+                "!" => RollEnding::Failed,
+                "#" => RollEnding::Stopped,
+                "~" => RollEnding::Waiting,
+                "?" => RollEnding::Refused,
+                _ => RollEnding::CalledOff,
+            },
+            is_requested: word.ends_with('^'),
+            files: (!own.is_empty()).then(|| files(own)),
+        }
+    });
+    let live = (!live.is_empty()).then(|| files(live));
+    AppHistory::derive(&Vec::from_iter(rolls), live.as_ref())
+}
+
+fn listed(history: &AppHistory) -> String {
+    let releases = history.releases.iter().map(|release| {
+        let second = |time: Option<Timestamp>| time.map(|it| it.as_second().to_string());
+        let period = release.served.map(|it| {
+            let [from, until] = [it.from, it.until].map(|it| second(it).unwrap_or_default());
+            format!(" {from}-{until}")
+        });
+        let (commit, fate) = (&release.files.commit, release.fate);
+        format!("{commit} {fate:?}{}", period.unwrap_or_default())
+    });
+    Vec::from_iter(releases).join(", ")
+}
+
+#[test]
+fn a_rollback_returns_to_the_version_that_served_before() {
+    for (case, script, running, previous) in [
+        ("a first release", "+A", "A", ""),
+        ("a failed first release", "!A", "", ""),
+        ("two releases", "+A +B", "B", "A"),
+        ("a build has failed in between", "+A !B +C", "C", "A"),
+        ("right after a failure", "+A +B !C", "B", "A"),
+        ("right after the second release's failure", "+A !B", "A", ""),
+        ("a second rollback", "+A +B +C +B", "B", "A"),
+        ("a third rollback", "+A +B +C +B +A", "A", ""),
+        ("a release after a rollback", "+A +B +A +C", "C", "A"),
+        ("a release after the button", "+A +B -B +C", "C", "A"),
+        ("a version that is released again", "+A +B +A +B", "B", "A"),
+        ("variables and maintenance", "+A +B +B1 +B2", "B2", "A"),
+        ("a failed rollback", "+A +B +C !B1", "C", "B"),
+        ("a refused commit", "+A ?B +C", "C", "A"),
+        ("an overtaken roll", "+A >B +C", "C", "A"),
+        ("a roll that has stopped halfway", "+A #B +C", "C", "A"),
+        ("a retry", "+A !B +B^ +C", "C", "B"),
+        ("a retry of a later commit", "+A !B +A@x +B@x^ +C", "C", "B"),
+        ("failed together, then alone", "+A !B@x +B +C", "C", "B"),
+        (
+            "a worker has missed what was left out",
+            "+A !B +B@x +C",
+            "C",
+            "A",
+        ),
+        ("the same after the button", "+A +B -B +B@x +C", "C", "A"),
+        ("a new worker", "=A +B", "B", "A"),
+        ("a roll from another machine", "+A +B nodes:C", "C", "B"),
+        (
+            "a rollback from another machine",
+            "+A +B +C nodes:B",
+            "B",
+            "A",
+        ),
+        ("only the nodes answer", "nodes:A", "A", ""),
+    ] {
+        let history = history(script);
+        let found = [history.running(), history.previous_version()];
+        let found = found.map(|it| it.map_or("", |it| it.files.commit.as_str()));
+        assert_eq!(found, [running, previous], "{case}");
+    }
+}
+
+#[test]
+fn only_a_change_of_the_application_is_a_release() {
+    for (case, script, expected) in [
+        ("before it was added", "+@x +A", "A RolledOut 2-"),
+        ("a renewed certificate", "+A +A nodes:A", "A RolledOut 1-"),
+        ("another application fails", "+A !A@x", "A RolledOut 1-"),
+        ("a comment", "+A =A1 +A1", "A RolledOut 1-"),
+        (
+            "a renewal is rolled back",
+            "+A +B +B -B",
+            "A RolledOut 1-2, B RolledOut 2-",
+        ),
+        (
+            "the button, and then a renewal",
+            "+A +X -X +A ?X",
+            "A RolledOut 1-2, X Undone 2-3, A Restored 3-",
+        ),
+        (
+            "the button, a renewal, and Retry",
+            "+A +X -X +A +X^",
+            "A RolledOut 1-2, X Undone 2-3, A Restored 3-5, X RolledOut 5-",
+        ),
+        (
+            "a revert, another release, and an unrelated push",
+            "+O +A +O +B +B@x",
+            "O RolledOut 1-2, A RolledOut 2-3, O RolledOut 3-4, B RolledOut 4-",
+        ),
+        (
+            "maintenance after a failed build",
+            "+A !B +A ?B +A1",
+            "A RolledOut 1-5, B Failed, A1 RolledOut 5-",
+        ),
+        (
+            "a repeated failure",
+            "+A !B !B^",
+            "A RolledOut 1-, B Failed",
+        ),
+        (
+            "a late image",
+            "+A ~B ~B +B",
+            "A RolledOut 1-4, B RolledOut 4-",
+        ),
+        ("a hold", "+A ?B +B", "A RolledOut 1-3, B RolledOut 3-"),
+        (
+            "a stopped roll is rolled back",
+            "+A #B -B",
+            "A RolledOut 1-, B Stopped",
+        ),
+        ("a first release is rolled back", "+A -A", "A Undone"),
+        ("no report", "+A nodes:B", "A RolledOut 1-, B RolledOut -"),
+    ] {
+        assert_eq!(listed(&history(script)), expected, "{case}");
+    }
+}
+
+#[test]
+fn a_release_is_unsuccessful_until_another_is_rolled_out() {
+    for (script, expected) in [
+        ("+A", None),
+        ("+A !B", Some("B")),
+        ("+A !B +A@x", Some("B")),
+        ("+A !B !B1", Some("B1")),
+        ("+A !B +C", None),
+    ] {
+        let history = history(script);
+        let found = history.unsuccessful().map(|it| it.files.commit.as_str());
+        assert_eq!(found, expected, "{script}");
+    }
+}
