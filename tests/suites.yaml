@@ -1491,7 +1491,9 @@ suites:
       - worker/operations/src/app/import/follow.rs
       - worker/operations/src/app/source/follow_address.rs
       - worker/operations/src/app/commands/release/followed/
+      - worker/operations/src/app/history/
       - worker/service/src/announced_pushes.rs
+      - worker/service/src/app_history.rs
       - worker/engine/src/follower/
       - worker/engine/src/releases/
       - worker/service/src/daemon/app_follow/

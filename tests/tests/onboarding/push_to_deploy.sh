@@ -95,7 +95,7 @@ add() {
 
 start_load() {
     for name in shop wiki; do
-        while sleep 0.2; do visit $name || true; done >>~/answered 2>>~/failed &
+        while sleep 0.2; do [ -e ~/closed-$name ] || visit $name || true; done >>~/answered 2>>~/failed &
     done
 }
 
@@ -134,7 +134,7 @@ a_failed_build_blocks_no_other_application() {
     report_ci wiki success
     expect '/wiki success' commit_status wiki
     [ "$(visit wiki), $(visit shop)" = 'wiki 3, shop 1' ]
-    expect "shop: the release .* is not live.*wiki runs $(tip wiki | cut -c -7) .Edit. of 20" on 'windlass status'
+    expect "shop: the release .* is not live.*wiki runs $(tip wiki | cut -c -7) .Edit. since 20" on 'windlass status'
 }
 
 a_worker_without_state_leaves_the_failure_out() {
@@ -157,7 +157,8 @@ a_stale_checkout_rolls_back_one_release() {
 }
 
 two_commits_of_one_push_stand_or_fall_alone() {
-    windlass app env shop COLOUR=red
+    windlass app env shop COLOUR=red | tee ~/said
+    said "The version $(tip shop | cut -c -7) gets this change"
     windlass app release wiki ../wiki
     git push 2>&1 | tee ~/said
     grep -q 'Rolled out' ~/said
@@ -186,6 +187,33 @@ a_developer_watches_the_release() {
     on 'journalctl -u windlass -n 60 -o short-precise' | cut -c -160
     ends 0 shop status --wait HEAD~
     said 'which is newer and contains'
+}
+
+a_failed_release_blocks_no_maintenance_and_is_skipped() {
+    local good failed
+    good=$(tip shop | cut -c -7)
+    echo 'RUN false' >>~/shop/Dockerfile
+    publish shop unbuilt
+    failed=$(tip shop | cut -c -7)
+    ends 1 shop status --wait
+    ends 2 shop app rollback shop </dev/null
+    said "the version $good from before it runs"
+    touch ~/closed-shop
+    ends 0 shop app maintenance shop on --push --wait
+    said "an extra commit reverts .*Release shop $failed"
+    [ "$(curl -sS -m 30 -o /dev/null -w '%{http_code}' -H 'Host: shop.example.org' "http://$node/")" = 503 ]
+    ends 0 shop app maintenance shop off --push --wait
+    [ "$(visit shop)" = 'shop watched' ]
+    rm ~/closed-shop
+    sed -i '/RUN false/d' ~/shop/Dockerfile
+    publish shop mended
+    ends 0 shop status --wait
+    [ "$(visit shop)" = 'shop mended' ]
+    ends 0 shop app rollback shop --push --wait
+    [ "$(visit shop)" = 'shop watched' ]
+    ends 0 shop app releases shop
+    said "rolled out now Roll back shop to $good.* $failed .* failed - Edit"
+    [ "$(windlass app releases shop --format json | jq -r '.[] | select(.running) | .version')" = "$good" ]
 }
 
 builds_stay_apart() {
@@ -227,7 +255,8 @@ git config --global user.name You
 git config --global user.email you@example.org
 for step in start_servers write_applications add start_load ten_pushes_make_at_most_two_releases a_release_waits_for_ci_and_a_revert_stays \
     a_failed_build_blocks_no_other_application a_worker_without_state_leaves_the_failure_out a_stale_checkout_rolls_back_one_release \
-    two_commits_of_one_push_stand_or_fall_alone a_correction_ends_the_alert a_developer_watches_the_release builds_stay_apart \
+    two_commits_of_one_push_stand_or_fall_alone a_correction_ends_the_alert a_developer_watches_the_release \
+    a_failed_release_blocks_no_maintenance_and_is_skipped builds_stay_apart \
     the_cluster_moves_to_a_protected_branch no_request_failed_and_no_token_was_logged; do
     echo "$SECONDS s: $step" | tee -a ~/printed
     $step

@@ -7,7 +7,8 @@ use clap::{Args, Subcommand};
 use windlass_model::model::names::Label;
 use windlass_operations::app::env::{self, VariableChanges};
 use windlass_operations::app::instances::{self, ServiceScale};
-use windlass_operations::app::{AppEdit, list, maintenance, remove, rollback, set, sync};
+use windlass_operations::app::{AppEdit, list, maintenance, releases, remove, rollback, set, sync};
+use windlass_operations::console::Console as _;
 use windlass_operations::pull::PullNeed;
 
 use super::app_options::AppOptionArgs;
@@ -21,6 +22,14 @@ use super::{Exit, wait};
 pub(crate) enum EverydayCommand {
     /// Lists the applications, each with the version or commit that the nodes run.
     List,
+    /// Lists an application's releases, with their outcomes and when they served.
+    Releases {
+        /// The application's name.
+        name: Label,
+        /// Print this machine's rolls as JSON; for the command on the worker's machine.
+        #[arg(long, hide = true)]
+        rolls: bool,
+    },
     #[command(flatten)]
     Task(AppTaskCommand),
     /// Commits that an application or some of its services stop; its sites show the maintenance page.
@@ -51,15 +60,18 @@ pub(crate) enum EverydayCommand {
     ///
     /// Variables and health checks that name the former host or port change too. --host replaces all hosts. It refuses a second database, and a volume that would hide another.
     Set(Box<SetArgs>),
-    /// Commits an application's previous version, and keeps its variables and data.
+    /// Commits the version that served before the running one, and keeps its variables and data.
     ///
-    /// Repeating it rolls back further.
+    /// Repeating it rolls back further. It skips versions that failed or were rolled back.
     Rollback {
         #[command(flatten)]
         edit: EditArgs,
         /// Take the version in this commit of the cluster's repository.
         #[arg(long, value_name = "REV")]
         to: Option<String>,
+        /// Do not ask, as right after a failed release.
+        #[arg(short, long)]
+        yes: bool,
     },
     /// Shows the changes to an application's own Compose file, and commits them with that commit's sources.
     Sync {
@@ -138,6 +150,9 @@ pub(super) fn run(
 ) -> Result<ExitCode> {
     match command {
         EverydayCommand::List => list::run(session).map(|()| Exit::Done.into()),
+        EverydayCommand::Releases { name, rolls } => {
+            print_releases(session, name.as_str(), rolls).map(|()| Exit::Done.into())
+        }
         EverydayCommand::Task(command) => app_tasks::run(session, command),
         EverydayCommand::Stop(ServicesArgs { edit, services }) => {
             edit.run(global, session, |edit| {
@@ -159,9 +174,9 @@ pub(super) fn run(
             .edit
             .run(global, session, |edit| args.run(session, edit)),
         EverydayCommand::Set(args) => args.run(global, session),
-        EverydayCommand::Rollback { edit, to } => {
-            edit.run(global, session, |edit| rollback::run(edit, to.as_deref()))
-        }
+        EverydayCommand::Rollback { edit, to, yes } => edit.run(global, session, |edit| {
+            rollback::run(edit, to.as_deref(), yes)
+        }),
         EverydayCommand::Sync {
             edit,
             source,
@@ -176,17 +191,28 @@ pub(super) fn run(
     }
 }
 
+fn print_releases(session: &Session<'_>, name: &str, as_rolls: bool) -> Result<()> {
+    if as_rolls {
+        let json = serde_json::to_string(&releases::rolls(session, name)?)?;
+        session.output.text(&json);
+        return Ok(());
+    }
+    let (listed, text) = releases::list(session, name)?;
+    session.output.result(&listed, || text)
+}
+
 impl EverydayCommand {
-    pub(super) fn is_task(&self) -> bool {
-        matches!(self, Self::Task(_))
+    /// Whether it works on a worker's machine, without a checkout.
+    pub(super) fn needs_no_checkout(&self) -> bool {
+        matches!(self, Self::Task(_) | Self::Releases { .. })
     }
 
     pub(super) fn pull_need(&self) -> Option<PullNeed> {
         match self {
             Self::Task(_) => None,
             Self::Env(args) if args.only_lists() => None,
-            Self::List => Some(PullNeed::Optional),
-            // In an outdated checkout, the previous version is a wrong one.
+            Self::List | Self::Releases { .. } => Some(PullNeed::Optional),
+            // An outdated checkout lacks the commits that have served.
             Self::Rollback { to: None, .. } => Some(PullNeed::Required),
             Self::Env(EnvArgs { edit, .. })
             | Self::Stop(ServicesArgs { edit, .. })

@@ -3,6 +3,8 @@
 
 use clap::error::ErrorKind;
 
+use super::app::AppCommand;
+use super::app_commands::EverydayCommand;
 use super::args::{DeadCommand, EventCommand};
 use super::cert::CertCommand;
 use super::component::ComponentCommand;
@@ -56,6 +58,7 @@ fn prints(command: &ProgramCommand) -> Prints {
         | ProgramCommand::Bootstrap { .. }
         | ProgramCommand::Status(_)
         | ProgramCommand::Traffic(_)
+        | ProgramCommand::App(AppCommand::Everyday(EverydayCommand::Releases { .. }))
         | ProgramCommand::Drift
         | ProgramCommand::Adopt { .. }
         | ProgramCommand::Schema { .. }

@@ -12,15 +12,13 @@ use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::Plan;
 use windlass_model::ids::{ClusterName, Digest};
 use windlass_operations::console::Console as _;
+use windlass_service::app_history::MANUAL_DATABASE;
 use windlass_service::daemon::operator_requests::DATABASE;
 use windlass_service::json_output::Unfinished;
 use windlass_service::pipeline::prepare::RenderedCommit;
 use windlass_service::roll::{Journal as _, StoreJournal};
 
 use super::session::Session;
-
-/// The database of rolls by hand, with their journal.
-const BY_HAND: &str = "rolls.db";
 
 /// The last roll of a cluster and an unfinished one, as far as a state directory has them.
 #[derive(Debug, Default)]
@@ -56,7 +54,7 @@ impl ReportSubject {
 }
 
 pub(super) fn open(state: &Path) -> anyhow::Result<Store> {
-    Store::open(&state.join(BY_HAND)).context("cannot open the journal of rolls")
+    Store::open(&state.join(MANUAL_DATABASE)).context("cannot open the journal of rolls")
 }
 
 /// The roll has ended in any case, so an error is only printed.
@@ -103,7 +101,7 @@ pub(super) async fn last_unchanged(session: &Session<'_>, cluster: &ClusterName)
     const RECENT: u32 = 50;
     let state = session
         .existing_state()
-        .filter(|it| it.join(BY_HAND).is_file())?;
+        .filter(|it| it.join(MANUAL_DATABASE).is_file())?;
     let store = open(&state).ok()?;
     let mut reports = store.reports(Some(cluster), RECENT).await.ok()?.into_iter();
     let last = reports.find(|it| {
@@ -130,7 +128,7 @@ pub(super) async fn read(session: &Session<'_>, cluster: &ClusterName) -> Histor
 
 async fn read_history(state: &Path, cluster: &ClusterName) -> anyhow::Result<History> {
     let mut history = History::default();
-    for name in [BY_HAND, DATABASE] {
+    for name in [MANUAL_DATABASE, DATABASE] {
         let file = state.join(name);
         if !file.is_file() {
             continue;

@@ -331,7 +331,7 @@ impl ProgramCommand {
             | Self::Drill(_)
             | Self::Resync(_)
             | Self::Run(_) => Some(MirrorUse::Operate),
-            Self::App(AppCommand::Everyday(command)) if command.is_task() => {
+            Self::App(AppCommand::Everyday(command)) if command.needs_no_checkout() => {
                 Some(MirrorUse::Operate)
             }
             Self::Adopt { .. } | Self::Plan { .. } => Some(MirrorUse::Adopt),

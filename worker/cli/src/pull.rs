@@ -1,4 +1,4 @@
-//! Which commands first pull the remote's commits: all that commit, and `app list`.
+//! Which commands first pull the remote's commits: all that commit, `app list` and `app releases`.
 
 use anyhow::Result;
 use windlass_operations::pull::{self, PullNeed};

@@ -11,6 +11,7 @@ use windlass_engine::members::Standing;
 use windlass_engine::observed::{NodeObservation, Observed, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_model::model::{self, Drift, Model};
+use windlass_operations::app::releases;
 use windlass_operations::backup::coverage::{self, BackupShortfall};
 use windlass_operations::console::Console as _;
 use windlass_operations::examples;
@@ -25,7 +26,7 @@ use windlass_report::health::{
 use windlass_report::report;
 use windlass_report::report::alert::Alert;
 use windlass_report::report::applications::ApplicationTable;
-use windlass_report::report::message::{Level, Message, Step};
+use windlass_report::report::message::{Level, Message, Step, Text};
 use windlass_report::report::refusal::finding_step;
 use windlass_report::report::status::{self, ClusterFacts, RolledBy, first_to_end, is_stuck};
 use windlass_service::certificates::{self, CertificateView};
@@ -156,8 +157,16 @@ pub(super) async fn run(session: &Session<'_>, args: &StatusArgs) -> anyhow::Res
         report_findings(session.output, findings);
     }
     let messages = status::with_alerts(&facts, &alerts);
+    let running = Box::pin(releases::running(session, &model, &status.observed)).await;
     session.output.result(&status, || {
-        text(session, args, &messages, &facts, &status, &health)
+        text(
+            session,
+            args,
+            (&messages, running),
+            &facts,
+            &status,
+            &health,
+        )
     })?;
     mention_single_points(session, rolled.as_deref());
     mention_backups(session, shortfall);
@@ -343,13 +352,12 @@ async fn facts(session: &Session<'_>, model: &Model, status: &ClusterStatus) -> 
 fn text(
     session: &Session<'_>,
     args: &StatusArgs,
-    messages: &[Message],
+    (messages, mut remarks): (&[Message], Vec<Text>),
     facts: &ClusterFacts,
     of: &ClusterStatus,
     health: &HealthFacts,
 ) -> String {
     let layout = session.output.layout();
-    let mut remarks = Vec::new();
     if !health.vitals.is_empty() && messages.iter().all(|message| message.level == Level::Fine) {
         remarks.push(of.health.summary(health).0.into());
     }

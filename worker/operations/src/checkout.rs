@@ -185,6 +185,10 @@ impl Checkout {
         &self.paths.repo
     }
 
+    pub(crate) fn is_worker_mirror(&self) -> bool {
+        self.paths.worker_state.is_some()
+    }
+
     pub fn directories(&self) -> Directories {
         self.paths.directories.clone()
     }

@@ -1,19 +1,25 @@
 //! Gathers what `AppHistory` is derived from: the reports, their commits, and the nodes' state.
 
+use std::path::Path;
+
 use anyhow::Result;
 use windlass_adapters::git::app_files::AppReader;
-use windlass_adapters::git::source::GitSource;
+use windlass_adapters::git::source::{GitSource, cached_files};
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::Store;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::releases::{AppHistory, AppRoll, ReleaseRoll, RollEnding};
 use windlass_model::ids::ClusterName;
 use windlass_model::release::RolledFiles;
+use windlass_report::report::message::Text;
 
+use crate::daemon::operator_requests::DATABASE;
 use crate::deploy::releases::SeenReleases;
 
 /// So many reports are read, which are all that a store keeps.
-pub const HISTORY_REPORTS: u32 = 1000;
+const REPORTS: u32 = 1000;
+/// The database of manual rolls, with their journal.
+pub const MANUAL_DATABASE: &str = "rolls.db";
 
 /// The history of the application `name` at this worker. It queries no node.
 pub(crate) async fn of_worker(
@@ -24,29 +30,57 @@ pub(crate) async fn of_worker(
 ) -> Result<AppHistory> {
     let state = SeenReleases::current_state(store, source, cluster).await?;
     let live = state.and_then(|state| state.live);
-    let rolls = worker_rolls(store, source, cluster, name).await?;
-    let live = source.with_app(name, move |reader| reader.files(&live?));
-    Ok(AppHistory::derive(&rolls, live.await?.as_ref()))
+    let reports = store.reports(Some(cluster), REPORTS).await?;
+    let mirror = source.mirror_dir();
+    let deriving = source.with_app(name, move |reader| {
+        let rolls = rolls(reader, &reports, &|commit| cached_files(&mirror, commit));
+        AppHistory::derive(&rolls, live.and_then(|it| reader.files(&it)).as_ref())
+    });
+    Ok(deriving.await?)
 }
 
-/// A worker's rolls, the oldest first.
-pub async fn worker_rolls(
-    store: &Store,
-    source: &GitSource,
+/// The manual rolls and the worker's rolls in a state directory, the oldest first.
+pub async fn stored_rolls(
+    state: &Path,
     cluster: &ClusterName,
-    name: &str,
+    reader: &mut AppReader,
 ) -> Result<Vec<AppRoll>> {
-    let reports = store.reports(Some(cluster), HISTORY_REPORTS).await?;
-    let cache = source.clone();
-    let reading = source.with_app(name, move |reader| {
-        rolls(reader, &reports, &|commit| cache.cached_files(commit))
-    });
-    Ok(reading.await?)
+    let (mirror, mut all) = (state.join(format!("{cluster}.git")), Vec::new());
+    for name in [MANUAL_DATABASE, DATABASE] {
+        let file = state.join(name);
+        if file.is_file() {
+            let reports = Store::open(&file)?.reports(Some(cluster), REPORTS).await?;
+            // A manual roll leaves nothing out.
+            all.extend(rolls(reader, &reports, &|commit| match name {
+                DATABASE => cached_files(&mirror, commit),
+                _ => RolledFiles::whole(commit),
+            }));
+        }
+    }
+    all.sort_by_key(|it| it.roll.ended);
+    Ok(all)
+}
+
+/// The commit of its own repository that an application runs, and since when.
+pub fn running_code(history: &AppHistory) -> Option<Text> {
+    let version = &history.running()?.files.version;
+    let subject = version.subject.as_deref().unwrap_or_default();
+    let served = history
+        .releases
+        .iter()
+        .rev()
+        .filter(|it| it.served.is_some());
+    let first = served
+        .take_while(|it| it.files.version.is_like(version))
+        .last();
+    let since = first.and_then(|it| it.served?.from);
+    let since = since.map(|time| time.strftime(" since %F %R UTC").to_string());
+    Some(Text::commit(version.commit.as_ref()?, subject).words(since.unwrap_or_default()))
 }
 
 /// `reports` begin with the newest, and the result with the oldest. `rolled` adds to a commit what
 /// its roll has left out.
-pub fn rolls(
+fn rolls(
     reader: &mut AppReader,
     reports: &[Report],
     rolled: &dyn Fn(&str) -> RolledFiles,

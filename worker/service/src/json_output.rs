@@ -1,10 +1,12 @@
 //! The JSON output of commands (`--format json`) that no other module has a type for.
 
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::members::Standing;
 use windlass_engine::observed::Observed;
+use windlass_engine::releases::{AppHistory, PastRelease, ReleaseFate};
 use windlass_import::{ImportNote, ZoneComparison};
 use windlass_model::ids::{Digest, NodeName};
 use windlass_report::health::HealthGrid;
@@ -66,6 +68,48 @@ pub struct StatusAlert {
 pub struct Unfinished {
     pub commit: String,
     pub subject: String,
+}
+
+/// One release of an application.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct ListedRelease {
+    /// The commit of the cluster's repository, for `app rollback --to`.
+    pub commit: String,
+    pub subject: String,
+    pub author: String,
+    /// A short commit of the application's own repository, or an image's tag.
+    pub version: String,
+    pub source_commit: Option<String>,
+    pub source_subject: Option<String>,
+    /// The end of its roll. Null if no report has that roll.
+    #[schemars(with = "Option<String>")]
+    pub time: Option<Timestamp>,
+    pub outcome: ReleaseFate,
+    /// Whether it has ever served.
+    pub served: bool,
+    /// Null while it runs, if it never served, and if no report has the time.
+    #[schemars(with = "Option<String>")]
+    pub served_until: Option<Timestamp>,
+    pub running: bool,
+}
+
+impl ListedRelease {
+    pub fn of(release: &PastRelease, history: &AppHistory) -> Self {
+        let files = release.files.clone();
+        Self {
+            commit: files.commit,
+            subject: files.subject,
+            author: files.author,
+            version: files.version.name,
+            source_commit: files.version.commit,
+            source_subject: files.version.subject,
+            time: release.roll.as_ref().map(|roll| roll.ended),
+            outcome: release.fate,
+            served: release.served.is_some(),
+            served_until: release.served.and_then(|period| period.until),
+            running: history.is_running(release),
+        }
+    }
 }
 
 /// What `render` wrote.

@@ -13,7 +13,9 @@ use windlass_report::report::traffic::TrafficSummary;
 use crate::certificates::{CertificateStatus, CertificateView};
 use crate::config::Config;
 use crate::inbound::commands::{EventSelection, WakeRequest, WakeResult};
-use crate::json_output::{ClusterStatus, ImportSummary, ListedComponent, RenderSummary};
+use crate::json_output::{
+    ClusterStatus, ImportSummary, ListedComponent, ListedRelease, RenderSummary,
+};
 use crate::web::summary::SummaryResponse;
 
 /// All schemas, each with the name of its file.
@@ -42,6 +44,7 @@ pub fn own() -> Vec<(&'static str, Value)> {
         ("import.json", schema_of::<ImportSummary>()),
         ("status.json", schema_of::<ClusterStatus>()),
         ("summary.json", schema_of::<SummaryResponse<'_>>()),
+        ("releases.json", schema_of::<Vec<ListedRelease>>()),
         ("rendered.json", schema_of::<RenderSummary>()),
         ("event.json", schema_of::<Event>()),
         ("events.json", schema_of::<Vec<QueueEntry>>()),

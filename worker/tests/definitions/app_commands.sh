@@ -10,22 +10,23 @@ everyday_rollback_of_an_image() {
     echo 'services: { web: { image: "acme/shop:${TAG}", ports: ["80:80"] }, cache: { image: "redis:7" } }' | put shop/compose.yaml
     echo TAG=1 >shop/.env
     add shop
-    refused 'no earlier version' app rollback
     release 2
     release 3
     release 8 --service cache
     app env TITLE=Sale
-    for tag in 2 1; do
-        app rollback
-        has stacks/shop/.env "TAG=$tag"
-    done
+    # Git does not tell which of these versions have served.
+    refused 'give it as --to' app rollback
+    app releases
+    said 'no release yet'
+    refused 'no application wiki' windlass app releases wiki
+    app rollback --to HEAD~3
+    has stacks/shop/.env TAG=2
+    app rollback --to HEAD~5
+    has stacks/shop/.env TAG=1
     compose 'TITLE: Sale' redis:8
-    refused 'no earlier version' app rollback
     refused 'no commit of the cluster' app rollback --to nothing
     app rollback --to HEAD~2
     said 'version 3'
-    app rollback
-    said 'version 1'
 }
 
 everyday_rollback_of_a_copy() {
@@ -33,7 +34,7 @@ everyday_rollback_of_a_copy() {
     add shop
     touch shop/new
     release ./shop
-    app rollback
+    app rollback --to HEAD~
     files compose.yaml app/Dockerfile
 }
 
@@ -48,7 +49,7 @@ everyday_rollback_keeps_the_owner_s_files() {
     release ./shop
     echo deny | tee cluster/stacks/shop/conf/{mine,both,new}
     commit cluster
-    app rollback
+    app rollback --to HEAD~2
     files compose.yaml conf/{released,mine,both,new}
     [ "$(cat cluster/stacks/shop/conf/{released,mine,both} | xargs)" = 'one deny deny' ]
     said 'Restored files: conf/added and conf/released.'
@@ -80,8 +81,8 @@ everyday_commits_from_the_own_checkout() {
     in_shop app release shop
     lacks subject
     new_remote origin
-    app rollback
-    app rollback --push
+    app rollback --to HEAD~
+    app rollback --to "$first" --push
     git -C origin diff --exit-code "$first" main -- ':!*compose.yaml'
     compose " commit: $(git -C shop rev-parse HEAD~2)" "#$(git -C shop rev-parse HEAD~2)"
 }
@@ -208,7 +209,7 @@ END
     said 'TOKEN web, worker ${shop_token}'
     app sync
     said 'Nothing has changed'
-    app rollback
+    app rollback --to HEAD~2
     compose worker "compose_commit: $(head_of shop)"
     [ "$(trees | sort -u | wc -l)" = 2 ]
 

@@ -134,6 +134,7 @@ platform_syncs_changed_declarations() {
     commit shop
     release shop
     unsaid 'app sync'
+    second=$(git -C cluster rev-parse HEAD)
     sed -i '/^clock/d; s/notes.wsgi/& --threads 4/; s/--noinput/--no-input/; s/--concurrency 1/--concurrency 2/' shop/Procfile
     echo 'mail: python mail.py' >>shop/Procfile
     echo 3.12 >shop/.python-version
@@ -148,7 +149,7 @@ platform_syncs_changed_declarations() {
     for text in 'services.worker.command has changed in both' 'app.json: sendgrid' 'windlass app set shop --health /key'; do said "$text"; done
     windlass app set shop --health /key
     windlass app env shop COLOUR=blue
-    windlass app rollback shop
+    windlass app rollback shop --to "$second"
     [ "$(grep -c 'FROM python' cluster/stacks/shop/compose.yaml)" = 1 ]
     : >last
     release main

@@ -47,24 +47,11 @@ pull_before_each_command() {
 pull_before_a_rollback() {
     share_cluster
     for _ in 2 3 4; do other_clone_releases --push; done
-    app rollback --push
+    app rollback --to "$(git -C other rev-parse HEAD~)" --push
     has_version HEAD~
     other_clone_releases --push
     app rollback --to HEAD --push
     has_version HEAD~2
-}
-
-pull_by_a_merge_hides_no_release_from_a_rollback() {
-    share_cluster
-    for _ in 2 3 4; do
-        other_clone_releases
-        git -C other commit -q --amend --no-edit --trailer "Windlass-Follow: shop $(head_of shop)"
-        git -C other push -q
-    done
-    git -C cluster commit -q --allow-empty -m Edit
-    git -C cluster pull -q --no-rebase --no-edit
-    app rollback
-    has_version HEAD~
 }
 
 pull_when_another_push_is_quicker() {
@@ -76,9 +63,8 @@ pull_when_another_push_is_quicker() {
     compose 'TITLE: Sale'
     lacks '!reset'
     secret shop_mailer hunter
-    # The version before the newest one is now the version that the owner wants to leave.
     race
-    app rollback --push
+    app rollback --to HEAD~2 --push
     is_pushed
     has_version HEAD~2
     said "replaces the version $(head_of shop | cut -c -7)"

@@ -240,9 +240,9 @@ stored_sources_are_fetched_again_for_a_rollback() {
     rm -rf cluster
     git clone -q "file://$PWD/origin" cluster
     mv shop away
-    refused 'windlass app release shop FOLDER' windlass app rollback shop
+    refused 'windlass app release shop FOLDER' windlass app rollback shop --to HEAD~2
     mv away shop
-    windlass app rollback shop --push
+    windlass app rollback shop --to HEAD~2 --push
     said 'Fetched the sources'
     [ "$(trees)" = "$first" ]
     has_tree origin "$first"
@@ -257,7 +257,7 @@ stored_credentials_are_purged_for_good() {
     cp "$root/worker/tests/definitions/push_sources-0.5.0.sh" old-hook
     release main
     (cd cluster && sh ../old-hook origin && git push -q --no-verify)
-    leaked=$(trees)
+    leaked=$(trees) leaking=$(git -C cluster rev-parse HEAD)
     cp -r cluster ~/older
     purge() { (cd cluster && sh .git/windlass-sources --purge origin "$1") 2>>last; }
     if purge .env; then false; fi
@@ -279,7 +279,7 @@ stored_credentials_are_purged_for_good() {
 
     git -C ~/older push -q origin main:refs/heads/topic
     "$program" -C ~/older app env shop A=1 --push
-    if "$program" -C ~/older app rollback shop --push 2>last; then false; fi
+    if "$program" -C ~/older app rollback shop --to "$leaking" --push 2>last; then false; fi
     said 'have a purged file'
     lacks_tree origin "$leaked"
     (cd ~/older && sh "$OLDPWD/old-hook" origin)

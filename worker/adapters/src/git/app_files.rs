@@ -25,7 +25,7 @@ pub struct AppReader {
     /// By commit.
     areas: BTreeMap<Oid, Areas>,
     /// By commit: the one that has last changed the application.
-    changes: BTreeMap<Oid, Oid>,
+    last_changes: BTreeMap<Oid, Oid>,
     /// By the id of the stack's folder.
     versions: BTreeMap<Oid, Option<AppVersion>>,
 }
@@ -47,7 +47,7 @@ impl AppReader {
             folder: folder.trim_matches('/').into(),
             name: name.to_owned(),
             areas: BTreeMap::new(),
-            changes: BTreeMap::new(),
+            last_changes: BTreeMap::new(),
             versions: BTreeMap::new(),
         }
     }
@@ -72,6 +72,37 @@ impl AppReader {
             subject: tree::subject(&change),
             author: credit::author(&change),
         })
+    }
+
+    /// Whether one of these areas belongs to the application in this commit.
+    pub fn has_any(&mut self, commit: &str, areas: &BTreeSet<String>) -> bool {
+        let own = self.areas_of(commit).unwrap_or_default();
+        own.keys().any(|area| areas.contains(area))
+    }
+
+    /// The changes that lead from `base` to the commit, the oldest first.
+    pub fn changes_since(&mut self, commit: &str, base: &AppFiles) -> Vec<AppFiles> {
+        let is_later = |it: &AppFiles| it.digest != base.digest && it.commit != base.commit;
+        let mut changes = Vec::from_iter(self.changes(commit).take_while(is_later));
+        changes.reverse();
+        changes
+    }
+
+    /// Whether this commit or an earlier one has that version.
+    pub fn has_had(&mut self, commit: &str, version: &AppVersion) -> bool {
+        self.changes(commit).any(|it| it.version.is_like(version))
+    }
+
+    /// The application after each of its changes up to this commit, the newest first.
+    fn changes(&mut self, commit: &str) -> impl Iterator<Item = AppFiles> {
+        let mut next = Some(commit.to_owned());
+        let changes = std::iter::from_fn(move || {
+            let files = self.files(&RolledFiles::whole(&next.take()?))?;
+            let change = find(&self.repository, &files.commit).ok()?;
+            next = change.parent_id(0).ok().map(|id| id.to_string());
+            Some(files)
+        });
+        changes.take(SEARCHED_COMMITS)
     }
 
     fn rolled_areas(&mut self, rolled: &RolledFiles) -> Option<Areas> {
@@ -138,7 +169,7 @@ impl AppReader {
     fn last_change(&mut self, start: Oid) -> Oid {
         let (own, mut commit) = (self.areas(start), start);
         for _ in 0..SEARCHED_COMMITS {
-            if let Some(known) = self.changes.get(&commit) {
+            if let Some(known) = self.last_changes.get(&commit) {
                 commit = *known;
                 break;
             }
@@ -150,7 +181,7 @@ impl AppReader {
                 None => break,
             }
         }
-        self.changes.insert(start, commit);
+        self.last_changes.insert(start, commit);
         commit
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 use git2::{Oid, Repository, Tree};
 use windlass_engine::releases::AppVersion;
 use windlass_model::collect::CollectMap as _;
-use windlass_model::ids::{Digest, short_commit};
+use windlass_model::ids::Digest;
 use windlass_model::model::compose_syntax::{
     COMPOSE_FILES, ImageName, expanded, first_assignment, is_backend, is_proxy,
 };
@@ -52,7 +52,7 @@ pub(super) fn read(repository: &Repository, stack: Oid) -> Option<AppVersion> {
         origins.insert(service.value.clone(), origin);
     }
     let commit = source("commit");
-    let own = commit.as_deref().map(|id| short_commit(id).to_owned());
+    let own = commit.as_deref().map(|id| format!("{id:.7}"));
     let main = names.into_iter().min().map(|(_, name)| name);
     Some(AppVersion {
         name: own.or(main).unwrap_or_default(),

@@ -1,7 +1,7 @@
 //! A cluster's mirror for async callers: one use at a time, on threads that may block, with retries
 //! while the remote is unreachable.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -159,12 +159,7 @@ impl GitSource {
     }
 
     pub fn cached_files(&self, commit: &str) -> RolledFiles {
-        let mut files = RolledFiles::whole(commit);
-        // A node has reported the name, which must not lead out of the folder.
-        if is_full_commit(commit) {
-            files.earlier = self.cached(commit);
-        }
-        files
+        cached_files(&self.dir, commit)
     }
 
     pub fn cache_files(&self, files: &RolledFiles) {
@@ -215,6 +210,16 @@ impl GitSource {
         self.with_mirror(move |mirror| credit::of(mirror, commits))
             .await
     }
+}
+
+/// A commit with what its roll has left out, as far as the worker with this mirror has seen that.
+pub fn cached_files(mirror: &Path, commit: &str) -> RolledFiles {
+    let mut files = RolledFiles::whole(commit);
+    // A node has reported the name, which must not lead out of the folder.
+    if is_full_commit(commit) {
+        files.earlier = cache_files::read(mirror, commit);
+    }
+    files
 }
 
 fn waits() -> ExponentialBuilder {

@@ -9,6 +9,7 @@ mod commands;
 mod compose;
 mod derive;
 mod description;
+mod history;
 mod image;
 mod import;
 mod names;
@@ -22,7 +23,8 @@ mod words;
 
 pub use commands::delivery::AppEdit;
 pub use commands::{
-    add, env, instances, list, maintenance, own_checkout, release, remove, rollback, set, sync,
+    add, env, instances, list, maintenance, own_checkout, release, releases, remove, rollback, set,
+    sync,
 };
 pub(crate) use compose::conflict as stack_conflict;
 pub use options::{

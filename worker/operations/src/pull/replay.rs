@@ -57,7 +57,7 @@ pub(super) fn onto(repo: &Path, own: &str, newest: &str, branch: &str) -> Result
             scratch.git(&["commit", "--allow-empty", "--reuse-message", commit])?;
         }
     } else {
-        // The remote is the first parent, along which `app rollback` finds the releases.
+        // The remote is the first parent, along which `app rollback` finds the releases' files.
         warnings.extend(scratch.apply(&["merge", "--no-commit", "--no-ff", own])?);
         scratch.git(&["commit", "--message", "Merge the checkout's commits"])?;
     }

@@ -68,6 +68,14 @@ impl RepoChange {
         }
     }
 
+    /// A further change, to be applied after this one.
+    pub(crate) fn continued(&self) -> Self {
+        Self {
+            before: Arc::new(self.after.clone()),
+            ..self.clone()
+        }
+    }
+
     pub(crate) fn before(&self) -> &Snapshot {
         &self.before
     }

@@ -1,14 +1,14 @@
 //! Loads the commit that is rolled out once, for all tasks that work between rolls. It works
 //! while the Git server and the broker are down.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
 use tokio::sync::watch;
-use windlass_adapters::git::source::GitSource;
+use windlass_engine::releases::stack_of;
 use windlass_model::model::{self, Model};
 use windlass_model::release::RolledFiles;
 use windlass_render::component::{self, Components};
@@ -16,9 +16,10 @@ use windlass_report::health::drill::NodeRisks;
 use windlass_report::report::message::Text;
 
 use super::deploy_handler::{DeployHandler, RolledOut};
+use crate::app_history;
 use crate::deploy::fleet::SshFleet;
+use crate::deploy::reconciler::Reconciler;
 use crate::periodic::PeriodicTask;
-use crate::roll::application_code;
 
 /// For what other workers have rolled out.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -112,7 +113,7 @@ impl PeriodicTask for RolledCommitTask {
                 .context("cannot read the commit that was rolled out yet")?,
         };
         commit.confirmed = ended.unwrap_or(commit.confirmed);
-        let code = running_code(&reconciler.pipeline.source, live.as_ref()).await;
+        let code = running_code(reconciler, live.as_ref()).await;
         self.live = live;
         let observations = reconciler.roller.live.observations();
         observations.change(&reconciler.cluster, |observation| {
@@ -129,15 +130,19 @@ impl PeriodicTask for RolledCommitTask {
     }
 }
 
-/// `None` if the mirror lacks what the nodes run, as after a manual roll of another branch.
+/// By the application's name. It lacks what the mirror lacks, as after a manual roll of another branch.
 async fn running_code(
-    source: &GitSource,
+    reconciler: &Reconciler<SshFleet>,
     live: Option<&RolledFiles>,
 ) -> Option<BTreeMap<String, Text>> {
+    let (store, source) = (&reconciler.store, &reconciler.pipeline.source);
     let snapshot = source.snapshot_of(live?).await.ok()?;
-    let reading = tokio::task::spawn_blocking(move || {
-        let model = model::load(&snapshot).model?;
-        Some(application_code::of_stacks(&model, &snapshot))
-    });
-    reading.await.ok()?
+    let names = snapshot.entries.keys().filter_map(|path| stack_of(path));
+    let mut code = BTreeMap::new();
+    for name in BTreeSet::from_iter(names) {
+        let history = app_history::of_worker(store, source, &reconciler.cluster, name);
+        let text = app_history::running_code(&history.await.ok()?);
+        code.extend(text.map(|text| (name.to_owned(), text)));
+    }
+    Some(code)
 }

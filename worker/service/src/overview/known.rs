@@ -8,6 +8,7 @@ use windlass_adapters::store::clusters::ClusterRecord;
 use windlass_adapters::store::latest_roll::ROLLBACK;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
+use windlass_engine::releases::{AppChange, LeftOutReason};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_report::preview::repeats;
 use windlass_report::report::alert::Alert;
@@ -180,8 +181,20 @@ impl KnownCluster {
             retry: &RolledBy::Worker.retry(self.cluster.as_str()),
             sites: None,
         };
-        roll::message(outcome, &of)
+        let mut message = roll::message(outcome, &of);
+        let mut left_out = self.observation.left_out.iter();
+        let own = left_out.find(|(_, it)| it.as_ref().is_some_and(|it| it.id == report.id));
+        message
+            .about
+            .extend(own.and_then(|(change, _)| stays_committed(change)));
+        message
     }
+}
+
+/// What becomes of an application's failed release. One that waits is tried again automatically.
+pub(super) fn stays_committed(change: &AppChange) -> Option<Text> {
+    let words = "The change stays committed, and takes effect with the application's next release unless you revert it.";
+    (change.reason == LeftOutReason::Failed).then(|| words.into())
 }
 
 /// How a rollback ended that was asked for in the web UI.

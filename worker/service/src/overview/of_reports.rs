@@ -9,7 +9,7 @@ use windlass_report::preview::repeats;
 use windlass_report::report::alert::{Alert, AlertKind};
 use windlass_report::report::message::{Level, Message, Step, Text};
 
-use super::known::KnownCluster;
+use super::known::{KnownCluster, stays_committed};
 
 /// Refusals that only say how a node is.
 const OF_NODES: [Code; 8] = [
@@ -114,6 +114,7 @@ pub(crate) fn not_live(
         cause,
         "The last good version stays, and other changes roll without it.".into(),
     ];
+    message.about.extend(stays_committed(change));
     message
 }
 

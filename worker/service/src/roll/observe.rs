@@ -2,17 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 use windlass_adapters::ports::{NodeError, NodeReader, NodeWriter};
 use windlass_engine::observed::{
     Found, NodeObservation, NodeState, Observed, StateReply, UnusableRelease,
 };
 use windlass_model::collect::CollectMap as _;
 use windlass_model::ids::{ComponentName, NodeName};
+use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Questions};
 
+/// How long the other nodes may take once one has answered, so that a dead node delays nothing.
+const GRACE: Duration = Duration::from_secs(2);
 const STATES_AT_ONCE: usize = 3;
 
 pub async fn all<N: NodeReader + 'static>(
@@ -88,6 +94,25 @@ pub async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed 
             .into_iter()
             .collect_map(),
         ..Observed::default()
+    }
+}
+
+/// As `releases`, without waiting for a node that is down.
+pub async fn first_answers(nodes: &impl NodeWriter, model: &Model) -> Observed {
+    let mut queries = FuturesUnordered::new();
+    for name in model.nodes.keys() {
+        queries.push(releases(nodes, std::slice::from_ref(name)));
+    }
+    let mut all = Observed::default();
+    loop {
+        let answer = match all.states().count() {
+            0 => queries.next().await,
+            _ => timeout(GRACE, queries.next()).await.unwrap_or_default(),
+        };
+        match answer {
+            Some(answer) => all.nodes.extend(answer.nodes),
+            None => return all,
+        }
     }
 }
 

@@ -31,6 +31,15 @@ pub struct AppVersion {
     pub origins: BTreeMap<String, String>,
 }
 
+impl AppFiles {
+    /// Whether a roll of these files would try `failed` again: they are the same, or have its new version.
+    pub fn repeats(&self, failed: &Self, running: &Self) -> bool {
+        let has_its_version =
+            self.version.is_like(&failed.version) && !self.version.is_like(&running.version);
+        self.digest != running.digest && (self.digest == failed.digest || has_its_version)
+    }
+}
+
 impl AppVersion {
     /// Adding or removing a service makes no new version.
     pub fn is_like(&self, other: &Self) -> bool {

@@ -1,8 +1,10 @@
 //! An application's history, and the questions that it answers.
 
 use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use super::app_files::AppFiles;
+use super::app_files::{AppFiles, AppVersion};
 
 /// A release is a roll that changes an application's files. A renewed certificate, another
 /// application's push and a repeated attempt are no release.
@@ -23,7 +25,7 @@ pub struct PastRelease {
 }
 
 /// The report of a release's roll.
-#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReleaseRoll {
     /// The report's id in its store.
     pub report: i64,
@@ -35,7 +37,8 @@ pub struct ReleaseRoll {
     pub ended: Timestamp,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
 pub enum ReleaseFate {
     RolledOut,
     /// It serves again, because `windlass rollback` has undone the next release. Its roll is that rollback.
@@ -65,6 +68,54 @@ impl AppHistory {
     /// The release that serves now.
     pub fn running(&self) -> Option<&PastRelease> {
         self.releases.iter().rfind(|it| it.served.is_some())
+    }
+
+    /// Whether this one of its releases serves now.
+    pub fn is_running(&self, release: &PastRelease) -> bool {
+        self.running().is_some_and(|it| std::ptr::eq(it, release))
+    }
+
+    /// The newest release, if it has reached the nodes and does not run on all of them.
+    pub fn rolled_back(&self) -> Option<&PastRelease> {
+        use ReleaseFate::{Refused, Restored, RolledOut};
+        let mut releases = self.releases.iter();
+        let last = releases.rfind(|it| !matches!(it.fate, Restored | Refused));
+        last.filter(|it| it.fate != RolledOut)
+    }
+
+    /// Where `app rollback` leads. If an earlier version is `committed` already, it goes further back.
+    pub fn rollback_target(&self, committed: &AppVersion) -> Option<&PastRelease> {
+        let versions = self.versions();
+        match versions
+            .iter()
+            .rposition(|it| it.files.version.is_like(committed))
+        {
+            Some(index) => versions.get(index.checked_sub(1)?).copied(),
+            None => self.previous_version(),
+        }
+    }
+
+    /// Adds the release that the nodes ran before the running one, where the reports do not tell.
+    pub fn add_predecessor(&mut self, files: AppFiles) {
+        let Some(index) = self.releases.iter().rposition(|it| it.served.is_some()) else {
+            return;
+        };
+        let running = &self.releases[index];
+        let before = self.releases[..index]
+            .iter()
+            .rfind(|it| it.served.is_some());
+        let is_known = |it: &PastRelease| it.files.version.is_like(&files.version);
+        if is_known(running) || before.is_some_and(|it| running.roll.is_some() || is_known(it)) {
+            return;
+        }
+        let until = running.roll.as_ref().map(|roll| roll.ended);
+        let release = PastRelease {
+            files,
+            roll: None,
+            fate: ReleaseFate::RolledOut,
+            served: Some(ServedPeriod { from: None, until }),
+        };
+        self.releases.insert(index, release);
     }
 
     /// The newest release, if it was not rolled out.

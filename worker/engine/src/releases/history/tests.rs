@@ -182,3 +182,59 @@ fn a_release_is_unsuccessful_until_another_is_rolled_out() {
         assert_eq!(found, expected, "{script}");
     }
 }
+
+#[test]
+fn a_rollback_that_is_only_committed_counts() {
+    let history = history("+A +B !C +D");
+    for (committed, expected) in [("D", "B"), ("B", "A"), ("A", ""), ("C", "B"), ("E", "B")] {
+        let target = history.rollback_target(&files(committed).version);
+        let found = target.map_or("", |it| it.files.commit.as_str());
+        assert_eq!(found, expected, "{committed}");
+    }
+}
+
+#[test]
+fn the_nodes_previous_release_fills_a_gap_in_the_reports() {
+    for (case, script, previous, expected) in [
+        ("no reports", "nodes:C", "B", "B C"),
+        ("a new worker", "+C", "B", "B C"),
+        ("a colleague's rolls", "+A nodes:C", "B", "A B C"),
+        ("the last turn renewed a certificate", "nodes:C", "C1", "C"),
+        ("it is known", "+B nodes:C", "B", "B C"),
+        ("the reports are complete", "+A +C", "B", "A C"),
+        ("nothing runs", "!C", "B", "C"),
+    ] {
+        let mut history = history(script);
+        history.add_predecessor(files(previous));
+        let commits = Vec::from_iter(history.releases.iter().map(|it| it.files.commit.as_str()));
+        assert_eq!(commits.join(" "), expected, "{case}");
+    }
+}
+
+#[test]
+fn a_commit_repeats_a_failure_until_it_is_reverted_or_corrected() {
+    for (case, script, committed, expected) in [
+        ("a failed build", "+A !B", "B", true),
+        ("a variable after it", "+A !B", "B1", true),
+        (
+            "a variable that has failed with it",
+            "+A !B !B1",
+            "B1",
+            true,
+        ),
+        ("a failed variable", "+A !A1", "A1", true),
+        ("a corrected variable", "+A !A1", "A2", false),
+        ("a newer version", "+A !B", "C", false),
+        ("a revert", "+A !B", "A", false),
+        ("a revert, and maintenance", "+A !B", "A1", false),
+        ("the button", "+A +B -B", "B", true),
+        ("a hold", "+A ?B", "B", false),
+        ("a retry", "+A !B +B^", "B", false),
+    ] {
+        let history = history(script);
+        let running = &history.running().unwrap().files;
+        let failed = history.rolled_back();
+        let repeats = failed.is_some_and(|it| files(committed).repeats(&it.files, running));
+        assert_eq!(repeats, expected, "{case}");
+    }
+}

@@ -62,6 +62,7 @@ pub fn change(edit: &AppEdit<'_>, changes: &VariableChanges) -> Result<()> {
     for warning in &draft.warnings {
         console.error(&console.layout().beside("warning: ", warning));
     }
+    edit.name_recipient(&mut message);
     edit.deliver(draft.change, &subject, message)
 }
 

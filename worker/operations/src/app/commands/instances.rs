@@ -13,6 +13,7 @@ use windlass_report::report::message::{Level, Message, Text};
 use super::delivery::{AppEdit, existing};
 use crate::app::compose::file::{ComposeFile, list, merged};
 use crate::app::derive::StackDraft;
+use crate::app::history::revert::ReleaseRevert;
 use crate::setup::yaml_edit::{self, scalar};
 
 const STOPPED: &str = "x-stopped";
@@ -228,25 +229,32 @@ fn scaled(service: &Service, amount: &Amount, runners: &[NodeName]) -> Result<Op
 
 /// Without `services`, the whole application.
 pub fn stop_or_start(edit: &AppEdit<'_>, services: &[String], stops: bool) -> Result<()> {
-    let mut draft = edit.draft()?;
+    let revert = edit.revert()?;
+    let mut draft = edit.draft_after(revert.as_ref())?;
     plan_stop(&mut draft, services, stops)?;
     let verb = if stops { "Stop" } else { "Start" };
     let subject = match services {
         [] => format!("{verb} {}", edit.name),
         _ => format!("{verb} {} of {}", services.join(", "), edit.name),
     };
-    deliver(edit, draft, &subject)
+    deliver(edit, revert, draft, &subject)
 }
 
 pub fn scale(edit: &AppEdit<'_>, scales: &[ServiceScale]) -> Result<()> {
-    let mut draft = edit.draft()?;
+    let revert = edit.revert()?;
+    let mut draft = edit.draft_after(revert.as_ref())?;
     plan_scale(&mut draft, scales)?;
     let names = Vec::from_iter(scales.iter().map(|it| it.service.as_str()));
     let subject = format!("Scale {} of {}", names.join(", "), edit.name);
-    deliver(edit, draft, &subject)
+    deliver(edit, revert, draft, &subject)
 }
 
-fn deliver(edit: &AppEdit<'_>, draft: StackDraft<'_>, subject: &str) -> Result<()> {
+fn deliver(
+    edit: &AppEdit<'_>,
+    revert: Option<ReleaseRevert>,
+    draft: StackDraft<'_>,
+    subject: &str,
+) -> Result<()> {
     draft.change.verify(edit.session)?;
     let (after, snapshot) = (draft.change.model()?, draft.change.snapshot());
     let console = edit.session.console();
@@ -269,7 +277,7 @@ fn deliver(edit: &AppEdit<'_>, draft: StackDraft<'_>, subject: &str) -> Result<(
     if stack.services.values().any(is_closed) {
         message = message.about("A stopped service's sites show their maintenance page.");
     }
-    edit.deliver(draft.change, subject, message)
+    edit.deliver_after(revert, draft.change, subject, message)
 }
 
 fn describe(stack: &Stack, service: &Service) -> Text {

@@ -1,19 +1,16 @@
 //! `windlass app list`: the applications with the versions that the nodes run.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use jiff::{Timestamp, ZonedDateTime};
-use windlass_engine::releases::ReleaseRecord;
-use windlass_engine::stored::node_releases;
-use windlass_model::ids::is_full_commit;
 use windlass_model::model::Model;
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::escape::clean;
 use windlass_report::report::times::moment;
 
 use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::history::records::{live_snapshot, release_state};
 use crate::checkout::Checkout;
 use crate::runtime::runtime;
 use crate::setup::change::RepoChange;
@@ -53,20 +50,15 @@ pub fn run(session: &Checkout) -> Result<()> {
 
 fn live_files(session: &Checkout, model: &Model) -> Result<Snapshot> {
     let observing = async { anyhow::Ok(session.observe(&session.nodes(model)?, model).await) };
-    let nodes = node_releases(&runtime()?.block_on(observing)?, &BTreeMap::new());
-    let record = ReleaseRecord::newest(&nodes).cloned().unwrap_or_default();
-    let state = record.state(&nodes);
+    let observed = runtime()?.block_on(observing)?;
+    let state = release_state(&observed);
     let live = state.live.context("no node with a release responds")?;
-    if state.is_mixed || nodes.len() < model.nodes.len() {
+    let answers = observed.states().filter(|state| state.current.is_some());
+    if state.is_mixed || answers.count() < model.nodes.len() {
         let note = "Not all nodes report these versions; `windlass status` shows each node.";
         session.console().note(note);
     }
-    let read = |commit: &str| {
-        let snapshot = is_full_commit(commit).then(|| session.snapshot(Some(commit)).ok());
-        let snapshot = snapshot.flatten().map(Arc::unwrap_or_clone);
-        snapshot.context("this checkout lacks the commit that the nodes run")
-    };
-    live.compose(read(&live.commit)?, read)
+    live_snapshot(session, &live)
 }
 
 /// Adds the applications that do not run, and a note for each version that is only committed.

@@ -14,7 +14,8 @@ use crate::setup::yaml_edit::{self, scalar};
 const PARAMETER: &str = "windlass-bypass";
 
 pub fn run(edit: &AppEdit<'_>, is_on: bool) -> Result<()> {
-    let (mut change, _) = edit.open()?;
+    let revert = edit.revert()?;
+    let (mut change, _) = edit.open_after(revert.as_ref())?;
     let token = is_on.then(generate::password).transpose()?;
     let links = plan(&mut change, edit.name, token.as_ref().map(|it| it.reveal()))?;
     change.verify(edit.session)?;
@@ -24,7 +25,7 @@ pub fn run(edit: &AppEdit<'_>, is_on: bool) -> Result<()> {
     };
     let message = Message::new(Level::Fine, Text::fill(headline, [edit.name]));
     let subject = format!("{subject} the sites of {}", edit.name);
-    let delivered = edit.deliver(change, &subject, message);
+    let delivered = edit.deliver_after(revert, change, &subject, message);
     // Also if only the push has failed: the token is stored nowhere.
     if !links.is_empty() {
         let text = format!(

@@ -11,6 +11,7 @@ pub mod list;
 pub mod maintenance;
 pub mod own_checkout;
 pub mod release;
+pub mod releases;
 pub mod remove;
 pub mod rollback;
 pub mod set;

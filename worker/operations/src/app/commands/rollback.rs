@@ -1,28 +1,30 @@
-//! `windlass app rollback`: takes an application's earlier images and sources from the cluster's
-//! history. Its settings and its database images stay.
+//! `windlass app rollback`: restores the images and sources of a version that has served. The
+//! application's settings and its database images stay.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use git2::{Oid, Repository};
+use windlass_adapters::git::checkout;
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, is_backend};
 use windlass_model::model::stack::{ServiceKind, Stack};
+use windlass_model::release::RolledFiles;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Level, Message, Text};
-use windlass_service::daemon::app_follow::order::RELEASE_TRAILER;
 
 use super::delivery::{AppEdit, existing};
 use crate::app::compose::env_file::EnvFile;
 use crate::app::compose::file::{ComposeFile, RELEASE_KEYS, is_built, literal};
 use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::history::records::{AppRecords, HistoryDepth};
+use crate::app::history::revert::ReleaseRevert;
+use crate::app::history::setback::Setback;
 use crate::app::names::normalized;
 use crate::app::source::paths::{self, PathUse};
 use crate::component_need::ComponentNeed;
 use crate::setup::change::RepoChange;
 use crate::setup::git;
-
-const SEARCHED_COMMITS: &str = "--max-count=200";
 
 /// A stack in one commit of the cluster.
 struct StackVersion {
@@ -43,25 +45,112 @@ struct RestoredFiles {
     edited: BTreeSet<String>,
 }
 
+/// What becomes of a stack's jobs, whose older version may not understand the newer schema.
+pub(crate) enum JobOutlook {
+    Skipped(Text),
+    /// The component `stacks` remembers only a job's whole definition.
+    MayRun(Text),
+}
+
 /// `to` is a revision of the cluster's repository.
-pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
-    let (mut change, mut stack) = edit.open()?;
-    let dir = edit.session.repo().join(&stack.folder);
-    let repository = Repository::discover(&dir)?;
-    let now = StackVersion::read(&repository, &dir, "HEAD")?;
-    let target = match to {
-        Some(rev) => StackVersion::read(&repository, &dir, rev)
-            .with_context(|| format!("{rev} is no commit of the cluster with {}", stack.folder))?,
-        None => previous(&repository, &dir)?
-            .with_context(|| format!("this clone has no earlier version of {}", edit.name))?,
+pub fn run(edit: &AppEdit<'_>, to: Option<&str>, yes: bool) -> Result<()> {
+    let (session, name) = (edit.session, edit.name);
+    let dir = session.repo().join(edit.open()?.1.folder);
+    let depth = to.map_or(HistoryDepth::Whole, |_| HistoryDepth::Present);
+    let mut records = AppRecords::read(session, name, depth)?;
+    let setback = Setback::of(session, name, &mut records);
+    let (rev, mut doubts) = match to {
+        Some(rev) => (rev.to_owned(), Vec::new()),
+        None => choose(edit, &mut records, setback.as_ref())?,
     };
-    let contexts = restore_origins(&mut stack, &mut change, &now, &target)?;
+    let revert = setback.as_ref().map(|it| ReleaseRevert::of(session, it));
+    let revert = revert.transpose()?;
+    let (mut change, mut stack) = edit.open_after(revert.as_ref())?;
+    let (repository, folder) = (Repository::discover(&dir)?, stack.folder.clone());
+    let base = setback
+        .as_ref()
+        .map_or("HEAD", |it| it.live.origin(&stack.compose.path));
+    let now = StackVersion::read(&repository, &dir, base)?;
+    let target = StackVersion::read(&repository, &dir, &rev)
+        .with_context(|| format!("{rev} is no commit of the cluster with {folder}"))?;
+    let files = restore(edit, &repository, (&mut change, &mut stack), &now, &target)?;
+    change.verify(session)?;
+    let model = change.model()?;
+    let defined = existing(&model, name)?;
+    let commit = target.compose.source("commit").map(|id| format!("{id:.7}"));
+    let version = clean(commit.as_ref().unwrap_or(&defined.version));
+    let headline = Text::fill("{} is back at the version {}.", [&folder, &version]);
+    let mut message =
+        Message::new(Level::Fine, headline).about("Its variables and data stay as they are.");
+    message.about.extend(files.sentences());
+    match about_jobs(&change, defined).filter(|_| !now.is_like(&target)) {
+        Some(JobOutlook::Skipped(sentence)) => message.about.push(sentence),
+        Some(JobOutlook::MayRun(sentence)) => doubts.push(sentence),
+        None => {}
+    }
+    if !doubts.is_empty() {
+        let console = session.console();
+        let layout = console.layout_of_errors();
+        let mut text = String::from_iter(doubts.iter().map(|it| layout.paragraph(it)));
+        let stay = setback.map(|it| it.discard_step("To revert only the failed release:"));
+        text.push_str(&layout.steps(stay.filter(|_| !yes).as_slice(), false));
+        console.error(text.trim_end());
+        let question = format!("Roll {name} back to {version}?");
+        ensure!(yes || console.confirm(&question), "nothing was changed");
+    }
+    let subject = format!("Roll back {name} to {version}");
+    edit.deliver_after(revert, change, &subject, message)
+}
+
+/// The commit with the version to return to, and what the owner must confirm.
+fn choose(
+    edit: &AppEdit<'_>,
+    records: &mut AppRecords,
+    setback: Option<&Setback>,
+) -> Result<(String, Vec<Text>)> {
+    let name = edit.name;
+    let choose = format!("choose a commit from `git log stacks/{name}`, and give it as --to");
+    let running = records.history.running().filter(|_| records.is_confirmed);
+    let running = running.with_context(|| {
+        format!("neither a worker nor a node reports a running version of {name}: {choose}")
+    })?;
+    let head = checkout::head(edit.session.repo()).unwrap_or_default();
+    let committed = records.reader.files(&RolledFiles::whole(&head));
+    let committed = committed.as_ref().filter(|_| setback.is_none());
+    let (own, running) = (&committed.unwrap_or(&running.files).version, &running.files);
+    let versions = records.history.versions();
+    let is_unreleased = !versions.iter().any(|it| it.files.version.is_like(own));
+    let has_failed = records.history.unsuccessful().is_some() && own.is_like(&running.version);
+    let doubt = if setback.is_some() || has_failed {
+        let words = "The last release of {} is not live, so the version {} from before it runs.";
+        Some(Text::fill(words, [name, &running.version.name]))
+    } else {
+        let words = "The repository has the version {}, which is not live; {} runs.";
+        is_unreleased.then(|| Text::fill(words, [&own.name, &running.version.name]))
+    };
+    match records.history.rollback_target(own) {
+        Some(target) => Ok((target.files.commit.clone(), Vec::from_iter(doubt))),
+        // The running version is then the only one to return to.
+        None if doubt.is_some() => Ok((running.commit.clone(), Vec::new())),
+        None => bail!("no earlier version of {name} is known to have served: {choose}"),
+    }
+}
+
+fn restore(
+    edit: &AppEdit<'_>,
+    repository: &Repository,
+    (change, stack): (&mut RepoChange, &mut ReleasedStack),
+    now: &StackVersion,
+    target: &StackVersion,
+) -> Result<RestoredFiles> {
+    let dir = edit.session.repo().join(&stack.folder);
+    let contexts = restore_origins(stack, change, now, target)?;
     if !contexts.is_empty() {
         stack.restore_dropped(edit.session, edit.name)?;
     }
     let mut files = RestoredFiles::default();
     if !contexts.is_empty() || now.compose.source("commit") != target.compose.source("commit") {
-        files = mounted_files(&repository, &dir, &now, &target)?;
+        files = mounted_files(repository, &dir, now, target)?;
     }
     for path in &contexts {
         for (file, _) in now.below(path).chain(target.below(path)) {
@@ -86,72 +175,35 @@ pub fn run(edit: &AppEdit<'_>, to: Option<&str>) -> Result<()> {
             .set_source(key, target.compose.source(key).as_deref())?;
     }
     change.put(&stack.compose.path, &stack.compose.text);
-    change.verify(edit.session)?;
-    let model = change.model()?;
-    let defined = existing(&model, edit.name)?;
-    let commit = target.compose.source("commit").map(|id| format!("{id:.7}"));
-    let version = clean(commit.as_ref().unwrap_or(&defined.version));
-    let headline = Text::fill("{} is back at the version {}.", [&stack.folder, &version]);
-    let mut message =
-        Message::new(Level::Fine, headline).about("Its variables and data stay as they are.");
-    message.about.extend(files.sentences());
-    message.about.extend(about_jobs(&change, defined)?);
-    edit.deliver(
-        change,
-        &format!("Roll back {} to {version}", edit.name),
-        message,
-    )
+    Ok(files)
 }
 
-/// Fails unless the nodes can skip the jobs, because an older migration may not understand the
-/// newer schema.
-pub(crate) fn about_jobs(change: &RepoChange, stack: &Stack) -> Result<Option<Text>> {
-    let jobs = stack
-        .services
-        .iter()
-        .filter(|(_, it)| it.kind == ServiceKind::Job);
-    let jobs = Vec::from_iter(jobs.map(|(name, _)| name));
-    if jobs.is_empty() {
-        return Ok(None);
-    }
-    ComponentNeed::Feature("job_history").require(change.snapshot(), "stacks")?;
-    let words = "The nodes skip these jobs, if they remember having run them for this version: ";
-    Ok(Some(Text::told(words).join(Text::list(jobs, 5)).ended()))
+/// `None` without jobs. An old component is no reason to refuse, because an update would not help:
+/// the new one knows none of the jobs' earlier versions.
+pub(crate) fn about_jobs(change: &RepoChange, stack: &Stack) -> Option<JobOutlook> {
+    let jobs = stack.services.iter();
+    let jobs = jobs.filter(|(_, it)| it.kind == ServiceKind::Job);
+    let jobs = Text::list(jobs.map(|(name, _)| name), 5);
+    let has_jobs = !jobs.is_empty();
+    let sentence = |words: &str| Text::told(words).join(jobs).ended();
+    let outlook = match ComponentNeed::Feature("job_history").require(change.snapshot(), "stacks") {
+        Ok(()) => JobOutlook::Skipped(sentence(
+            "The nodes skip these jobs, if they remember having run them for this version: ",
+        )),
+        Err(_) => JobOutlook::MayRun(sentence(
+            "The component stacks is too old to skip an earlier version's jobs. If a variable has changed since that version, these run again, against the newer data: ",
+        )),
+    };
+    has_jobs.then_some(outlook)
 }
 
-/// The stack in each commit that changed it, oldest first. `limit` is an argument of `git rev-list`.
-fn history(repository: &Repository, dir: &Path, limit: &str) -> Result<Vec<StackVersion>> {
-    let (mut tip, mut versions) = (Some("HEAD".to_owned()), Vec::new());
-    while let Some(from) = tip.take() {
-        let words = [
-            "log",
-            "--first-parent",
-            "--no-show-signature",
-            "--format=%H %P",
-            limit,
-            &from,
-            "--",
-            ".",
-        ];
-        for line in git::run(dir, &words)?.lines() {
-            let ids = Vec::from_iter(line.split(' '));
-            versions.extend(StackVersion::read(repository, dir, ids[0]).ok());
-            // A merge by `git pull` has the deployed branch as its second parent.
-            if let [_, own, merged] = ids[..]
-                && has_followed_release(dir, &format!("{own}..{merged}"))?
-            {
-                tip = Some(merged.to_owned());
-                break;
-            }
-        }
-    }
-    versions.reverse();
-    Ok(versions)
-}
-
-fn has_followed_release(dir: &Path, range: &str) -> Result<bool> {
-    let trailer = format!("--grep=^{RELEASE_TRAILER}");
-    Ok(!git::run(dir, &["rev-list", "-1", &trailer, range])?.is_empty())
+/// The stack in each commit after `base` that changed it, oldest first.
+fn history(repository: &Repository, dir: &Path, base: &str) -> Result<Vec<StackVersion>> {
+    let range = format!("{base}..HEAD");
+    let words = ["rev-list", "--first-parent", "--reverse", &range, "--", "."];
+    let commits = git::run(dir, &words)?;
+    let read = |commit| StackVersion::read(repository, dir, commit).ok();
+    Ok(commits.lines().filter_map(read).collect())
 }
 
 /// Undoes what the releases since `target` did to the mounted files.
@@ -161,7 +213,7 @@ fn mounted_files(
     now: &StackVersion,
     target: &StackVersion,
 ) -> Result<RestoredFiles> {
-    let later = history(repository, dir, &format!("^{}", target.rev))?;
+    let later = history(repository, dir, &target.rev)?;
     let versions = Vec::from_iter([target].into_iter().chain(&later).chain([now]));
     let mut mounts = paths::used(&now.compose, dir);
     // A mount that was added since stays in the Compose file, and needs its files.
@@ -189,18 +241,6 @@ fn mounted_files(
         files.contents.insert(file, content);
     }
     Ok(files)
-}
-
-/// A return to a version drops those after it, so a second rollback does not undo the first.
-fn previous(repository: &Repository, dir: &Path) -> Result<Option<StackVersion>> {
-    let mut versions: Vec<StackVersion> = Vec::new();
-    for version in history(repository, dir, SEARCHED_COMMITS)? {
-        if let Some(index) = versions.iter().rposition(|other| other.is_like(&version)) {
-            versions.truncate(index);
-        }
-        versions.push(version);
-    }
-    Ok(versions.into_iter().nth_back(1))
 }
 
 /// Returns the build contexts that change, old and new.

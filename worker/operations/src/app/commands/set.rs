@@ -140,6 +140,7 @@ fn deliver(edit: &AppEdit<'_>, draft: StackDraft<'_>, known: &Findings) -> Resul
         console.error(&warnings);
     }
     let subject = format!("Change the settings of {}", edit.name);
+    edit.name_recipient(&mut message);
     edit.deliver(draft.change, &subject, message)?;
     let notes = String::from_iter(notes.iter().map(|note| layout.paragraph(note)));
     for details in [notes, records].iter().filter(|text| !text.is_empty()) {

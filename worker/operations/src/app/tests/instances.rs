@@ -4,6 +4,7 @@ use anyhow::Result;
 
 use super::cluster::{COMPOSE, Cluster, IMAGE, Outcome};
 use crate::app::commands::{instances, maintenance, rollback};
+use crate::app::rollback::JobOutlook;
 
 const FEATURES: &str = "components/stacks/kinds/stacks.json";
 const STACK: &str = "# The shop.
@@ -165,11 +166,9 @@ fn maintenance_stores_no_token_and_leaves_nothing_behind() {
 fn an_older_component_is_not_trusted_with_stops_or_skipped_jobs() {
     let cluster = shop();
     let advice = |cluster: &Cluster| rollback::about_jobs(&cluster.opened(), &cluster.stack());
-    let told = advice(&cluster).unwrap().unwrap().plain();
-    assert!(told.starts_with("The nodes skip"));
+    assert!(matches!(advice(&cluster), Some(JobOutlook::Skipped(_))));
     cluster.write(FEATURES, "{ \"reader\": \"compose\" }");
-    let refusal = advice(&cluster).unwrap_err().to_string();
-    assert!(refusal.contains("windlass component update"), "{refusal}");
+    assert!(matches!(advice(&cluster), Some(JobOutlook::MayRun(_))));
     let stopped = cluster.change(|draft| instances::plan_stop(draft, &[], true));
     assert!(format!("{:#}", stopped.unwrap_err()).contains("ignores `x-stopped`"));
 }

@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Result;
-use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::Mutex;
-use tokio::time::timeout;
-use windlass_adapters::ports::NodeWriter;
 use windlass_adapters::queue::{Event, EventKind};
 use windlass_adapters::store::Store;
 use windlass_adapters::store::reports::Report;
@@ -33,8 +29,6 @@ use crate::roll::observe;
 const FOLLOW_UP: &str = "/releases";
 /// How many reports are searched for a release's failure.
 const REPORTS: u32 = 200;
-/// How long the other nodes may take once one has answered, so that a dead node delays no status.
-const GRACE: Duration = Duration::from_secs(2);
 const RETRY: SignedDuration = SignedDuration::from_secs(20);
 
 pub(crate) struct ReleaseTracker<'a, F> {
@@ -137,7 +131,7 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
         if let Some(model) = model.filter(|_| is_tracked)
             && let Ok(nodes) = self.fleet.nodes(&model)
         {
-            let observed = first_answers(&nodes, &model).await;
+            let observed = observe::first_answers(&nodes, &model).await;
             let mut reading = ReleaseReading::of(&observed, &BTreeMap::new(), source).await?;
             let ended = report.and_then(|it| it.bundle.zip(TrialVerdict::of(&it.outcome)));
             let next = ended.and_then(|(of, verdict)| reading.record.conclude(of, verdict));
@@ -206,22 +200,4 @@ pub(crate) fn cause_of(event: &Event) -> RollCause {
 
 fn has_stacks(model: &Model) -> bool {
     model.stacks().next().is_some()
-}
-
-async fn first_answers(nodes: &impl NodeWriter, model: &Model) -> Observed {
-    let mut queries = FuturesUnordered::new();
-    for name in model.nodes.keys() {
-        queries.push(observe::releases(nodes, std::slice::from_ref(name)));
-    }
-    let mut all = Observed::default();
-    loop {
-        let answer = match all.states().count() {
-            0 => queries.next().await,
-            _ => timeout(GRACE, queries.next()).await.unwrap_or_default(),
-        };
-        match answer {
-            Some(answer) => all.nodes.extend(answer.nodes),
-            None => return all,
-        }
-    }
 }

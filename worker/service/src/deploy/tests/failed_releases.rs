@@ -18,7 +18,7 @@ gates:
   - { each: stack in definitions.stacks, command: '{{ stack.value.version }}', hold: 0s, deadline: 1s }
 ";
 
-async fn two_applications() -> DeployFixture {
+pub(super) async fn two_applications() -> DeployFixture {
     let world = DeployFixture::new();
     world.write("components/stacks/component.yaml", STACKS);
     world.write(
@@ -29,7 +29,7 @@ async fn two_applications() -> DeployFixture {
     world
 }
 
-fn commit(world: &DeployFixture, images: &str) -> String {
+pub(super) fn commit(world: &DeployFixture, images: &str) -> String {
     for image in images.split_whitespace() {
         let (name, _) = image.split_once(':').unwrap();
         let text = format!("services: {{ web: {{ image: '{image}' }} }}\n");
@@ -38,12 +38,12 @@ fn commit(world: &DeployFixture, images: &str) -> String {
     world.commit(&format!("Release {images}"))
 }
 
-async fn push(world: &DeployFixture, images: &str) -> String {
+pub(super) async fn push(world: &DeployFixture, images: &str) -> String {
     commit(world, images);
     outcome(world, EventKind::Moved).await
 }
 
-async fn outcome(world: &DeployFixture, kind: EventKind) -> String {
+pub(super) async fn outcome(world: &DeployFixture, kind: EventKind) -> String {
     outcomes(&[&world.deploy], world.event(kind)).await
 }
 

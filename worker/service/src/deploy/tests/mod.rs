@@ -1,6 +1,7 @@
 //! Deploys real commits to a small fleet in memory.
 
 mod answering;
+mod app_history;
 mod broken_before;
 mod buttons;
 mod corrected;

@@ -15,6 +15,7 @@ use super::own_checkout::git_in;
 use super::summary;
 use crate::app::compose::file::{context, is_built, literal};
 use crate::app::compose::stack_files::ReleasedStack;
+use crate::app::history::setback::Setback;
 use crate::app::image;
 use crate::app::options::AppRelease;
 use crate::app::source::copy::{FolderCopy, SourceStorage};
@@ -51,6 +52,7 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
     for note in copy.notes() {
         session.console().note(&clean(&note.plain()));
     }
+    let carried = Setback::announcement(session, args.name.as_str());
     let subject = format!("Release {} {version}", args.name);
     let is_changed = !change
         .apply((!args.no_commit).then_some(subject.as_str()))?
@@ -62,6 +64,7 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
     };
     let mut message = Message::new(Level::Fine, Text::fill(words, [&stack.folder, &version]));
     message.about.extend(interruptions);
+    message.about.extend(carried);
     message
         .options
         .extend(stack.needs_sync.then(|| sync_step(args)));

@@ -12,6 +12,7 @@ mod upstream;
 use std::collections::BTreeSet;
 
 use crate::app::compose::merge;
+use crate::app::history::setback::Setback;
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use windlass_model::model::{self, Model};
@@ -68,6 +69,7 @@ pub fn run(edit: &AppEdit<'_>, source: Option<&str>, base: Option<&str>, yes: bo
         )?);
     }
     notes.extend(backup::first::bring(session, &mut change)?);
+    notes.extend(Setback::announcement(session, edit.name));
     change.make_secrets(session)?;
     change.verify(session)?;
     let warnings = [warnings(&taken.conflicts, &taken.published), taken.warnings].concat();

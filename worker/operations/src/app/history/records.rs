@@ -1,0 +1,191 @@
+//! Gathers an application's history for a command: from the nodes, the worker, and this machine's rolls.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use tokio::time::timeout;
+use windlass_adapters::git::app_files::AppReader;
+use windlass_adapters::node::Nodes;
+use windlass_engine::observed::Observed;
+use windlass_engine::releases::{AppFiles, AppHistory, AppRoll, ReleaseRecord, ReleaseState};
+use windlass_engine::stored::node_releases;
+use windlass_model::ids::is_full_commit;
+use windlass_model::model::Model;
+use windlass_model::release::{ReleaseMeta, RolledFiles};
+use windlass_model::snapshot::Snapshot;
+use windlass_report::report::escape::clean_lines;
+use windlass_service::app_history;
+use windlass_service::roll::observe;
+
+use crate::checkout::Checkout;
+use crate::remote_worker::{WorkerLink, has_worker};
+use crate::runtime::runtime;
+
+const READ_PREVIOUS: &str = r#"cat "${WINDLASS_ROOT:-/var/lib/windlass}/previous/release.json""#;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HistoryDepth {
+    /// What runs and what has failed, for which the nodes suffice.
+    Present,
+    /// The same for a remark, in a command that CI runs without access to the nodes.
+    Glance,
+    Whole,
+}
+
+impl HistoryDepth {
+    /// How long the command waits for the nodes.
+    fn patience(self) -> Duration {
+        match self {
+            Self::Glance => Duration::from_secs(4),
+            Self::Present | Self::Whole => Duration::from_secs(15),
+        }
+    }
+}
+
+pub(crate) struct AppRecords {
+    pub(crate) history: AppHistory,
+    pub(crate) state: ReleaseState,
+    /// The application's files on the nodes.
+    pub(crate) live: Option<AppFiles>,
+    /// Whether the nodes or a worker have confirmed the history. This machine's rolls may be outdated.
+    pub(crate) is_confirmed: bool,
+    /// Whether the cluster has real nodes, and none of them responds.
+    pub(crate) is_unreachable: bool,
+    pub(crate) reader: AppReader,
+}
+
+#[derive(Default)]
+struct NodeAnswers {
+    observed: Observed,
+    /// The files of the release that the latest turn has replaced.
+    previous: Option<RolledFiles>,
+}
+
+impl AppRecords {
+    pub(crate) fn read(session: &Checkout, name: &str, depth: HistoryDepth) -> Result<Self> {
+        let model = sound_model(session)?;
+        let mut reader = AppReader::of_checkout(session.repo(), name)?;
+        let (runtime, real) = (runtime()?, session.without_examples(&model));
+        let mut answers = NodeAnswers::default();
+        let querying = async {
+            let query = Box::pin(query_nodes(session, &real, depth, &mut answers));
+            timeout(depth.patience(), query).await
+        };
+        runtime.block_on(querying).unwrap_or(Ok(()))?;
+        let local = runtime.block_on(local_rolls(session, &model, &mut reader));
+        let mut rolls = or_warning(session, "this machine's", local).unwrap_or_default();
+        let remote = (depth == HistoryDepth::Whole).then(|| worker_rolls(session, name));
+        let remote = remote.flatten();
+        let state = release_state(&answers.observed);
+        let live = state.live.as_ref().and_then(|files| reader.files(files));
+        let is_confirmed = live.is_some() || remote.is_some();
+        let known = BTreeSet::from_iter(rolls.iter().map(|it| it.roll.name.clone()));
+        let remote = remote.into_iter().flatten();
+        rolls.extend(remote.filter(|it| !known.contains(&it.roll.name)));
+        rolls.sort_by_key(|it| it.roll.ended);
+        let mut history = AppHistory::derive(&rolls, live.as_ref());
+        let previous = answers.previous.and_then(|files| reader.files(&files));
+        // After a rollback, the nodes' previous release has the version that was left.
+        if let Some((previous, live)) = previous.zip(live.as_ref())
+            && !reader.has_had(&previous.commit, &live.version)
+        {
+            history.add_predecessor(previous);
+        }
+        Ok(Self {
+            is_unreachable: !real.nodes.is_empty() && answers.observed.states().count() == 0,
+            history,
+            state,
+            live,
+            is_confirmed,
+            reader,
+        })
+    }
+}
+
+pub(crate) fn sound_model(session: &Checkout) -> Result<Arc<Model>> {
+    let sound = session.last_sound().map(|(model, _)| model);
+    sound.context("this is no cluster repository with a valid commit: go there, or give -C")
+}
+
+pub(crate) fn release_state(observed: &Observed) -> ReleaseState {
+    let nodes = node_releases(observed, &BTreeMap::new());
+    let record = ReleaseRecord::newest(&nodes).cloned().unwrap_or_default();
+    record.state(&nodes)
+}
+
+/// The definitions that the nodes run.
+pub(crate) fn live_snapshot(session: &Checkout, live: &RolledFiles) -> Result<Snapshot> {
+    let read = |commit: &str| {
+        let snapshot = is_full_commit(commit).then(|| session.snapshot(Some(commit)).ok());
+        let snapshot = snapshot.flatten().map(Arc::unwrap_or_clone);
+        snapshot.context("this checkout lacks the commit that the nodes run")
+    };
+    live.compose(read(&live.commit)?, read)
+}
+
+/// The rolls in the state directory, the oldest first.
+pub(crate) async fn local_rolls(
+    session: &Checkout,
+    model: &Model,
+    reader: &mut AppReader,
+) -> Result<Vec<AppRoll>> {
+    match session.existing_state() {
+        Some(state) => app_history::stored_rolls(&state, &model.cluster.name, reader).await,
+        None => Ok(Vec::new()),
+    }
+}
+
+/// Fills in `answers` step by step, so that a timeout loses only the rest.
+async fn query_nodes(
+    session: &Checkout,
+    model: &Model,
+    depth: HistoryDepth,
+    answers: &mut NodeAnswers,
+) -> Result<()> {
+    if model.nodes.is_empty() || session.ssh_key().is_err() {
+        return Ok(());
+    }
+    let nodes = session.nodes(model)?;
+    answers.observed = observe::first_answers(&*nodes, model).await;
+    if depth == HistoryDepth::Whole {
+        answers.previous = previous_release(&nodes, &answers.observed).await;
+    }
+    Ok(())
+}
+
+async fn previous_release(nodes: &Nodes, observed: &Observed) -> Option<RolledFiles> {
+    let releases = node_releases(observed, &BTreeMap::new());
+    let newest = releases.iter().max_by_key(|node| node.generation)?;
+    let command = nodes.root_command(&newest.name, READ_PREVIOUS, &[], false);
+    let mut command = command.await.ok()?;
+    let reading = command.stdin(Stdio::null()).kill_on_drop(true).output();
+    let release = ReleaseMeta::from_json(&reading.await.ok()?.stdout).ok()?;
+    Some(RolledFiles::of_release(&release))
+}
+
+/// `None` if there is no worker on another machine, or none responds.
+fn worker_rolls(session: &Checkout, name: &str) -> Option<Vec<AppRoll>> {
+    if session.is_worker_mirror() || !has_worker(session) {
+        return None;
+    }
+    let words = ["app", "releases", name, "--rolls"].map(str::to_owned);
+    let rolls = WorkerLink::open(session)
+        .and_then(|link| Ok(serde_json::from_str(&link.windlass_output(&words)?)?));
+    or_warning(session, "the worker's", rolls)
+}
+
+/// The other sources may suffice, and a rollback is urgent.
+fn or_warning(
+    session: &Checkout,
+    whose: &str,
+    rolls: Result<Vec<AppRoll>>,
+) -> Option<Vec<AppRoll>> {
+    let warn = |error: &anyhow::Error| {
+        let text = format!("warning: cannot read {whose} history: {error:#}");
+        session.console().error(&clean_lines(&text));
+    };
+    rolls.inspect_err(warn).ok()
+}

@@ -1,0 +1,125 @@
+//! Finds the changes of an application that were rolled back and are still committed. Any further
+//! commit to the application would take them along.
+
+use std::collections::BTreeSet;
+
+use windlass_adapters::git::checkout;
+use windlass_engine::releases::{AppFiles, AppVersion};
+use windlass_model::release::RolledFiles;
+use windlass_report::report::message::{Step, Text};
+
+use super::records::{AppRecords, HistoryDepth};
+use crate::checkout::Checkout;
+
+const MOST_LISTED: usize = 5;
+
+pub(crate) struct Setback {
+    pub(crate) name: String,
+    pub(crate) running: AppFiles,
+    pub(crate) live: RolledFiles,
+    /// The commit whose roll was rolled back.
+    pub(crate) tried: String,
+    /// What has failed with it, which may include other applications.
+    pub(crate) areas: BTreeSet<String>,
+    /// The application in the checkout's commit.
+    committed: AppFiles,
+    /// The commits to the application since the running release, the oldest first.
+    changes: Vec<AppFiles>,
+}
+
+impl Setback {
+    /// Queries the nodes. The command continues if they do not respond, because it only commits.
+    pub(crate) fn find(session: &Checkout, name: &str) -> Option<Self> {
+        let mut records = AppRecords::read(session, name, HistoryDepth::Present).ok()?;
+        if records.is_unreachable {
+            session.console().note(&format!(
+                "No node responds, so it is unknown whether the last release of {name} has failed."
+            ));
+        }
+        Self::of(session, name, &mut records)
+    }
+
+    /// Queries the nodes, for a command that deploys the application again.
+    pub(crate) fn announcement(session: &Checkout, name: &str) -> Option<Text> {
+        let mut records = AppRecords::read(session, name, HistoryDepth::Glance).ok()?;
+        Self::of(session, name, &mut records)?.carried_settings()
+    }
+
+    pub(crate) fn of(session: &Checkout, name: &str, records: &mut AppRecords) -> Option<Self> {
+        let (running, live) = (records.live.clone()?, records.state.live.clone()?);
+        let reader = &mut records.reader;
+        let committed = reader.files(&RolledFiles::whole(&checkout::head(session.repo())?))?;
+        // A worker records what it leaves out. A manual roll has only its report.
+        let left_out = records.state.left_out.iter().filter(|it| !it.is_untried());
+        let left_out = left_out.map(|it| (it.head.clone(), it.areas.clone()));
+        let mut candidates = Vec::from_iter(left_out);
+        candidates.retain(|(_, areas)| reader.has_any(&committed.commit, areas));
+        let manual = records
+            .history
+            .rolled_back()
+            .and_then(|it| it.roll.as_ref());
+        candidates.extend(manual.map(|roll| (roll.commit.clone(), BTreeSet::new())));
+        let (tried, areas) = candidates.into_iter().find(|(commit, _)| {
+            let failed = reader.files(&RolledFiles::whole(commit));
+            failed.is_some_and(|failed| committed.repeats(&failed, &running))
+        })?;
+        Some(Self {
+            name: name.to_owned(),
+            changes: reader.changes_since(&committed.commit, &running),
+            running,
+            live,
+            tried,
+            areas,
+            committed,
+        })
+    }
+
+    pub(crate) fn listed_changes(&self) -> Text {
+        listed(self.changes.iter())
+    }
+
+    /// For a command whose change may be the correction, and so goes to the committed version.
+    pub(crate) fn recipient(&self) -> Vec<Text> {
+        let (own, running) = (&self.committed.version, &self.running.version);
+        let mut sentences = match own.is_like(running) {
+            true => vec![Text::fill(
+                "The running version {} gets this change.",
+                [&running.name],
+            )],
+            false => vec![Text::fill(
+                "The version {} gets this change, and its failed release is tried again. Until that succeeds, {} runs without the change.",
+                [&own.name, &running.name],
+            )],
+        };
+        sentences.extend(self.carried_settings());
+        sentences
+    }
+
+    fn carried_settings(&self) -> Option<Text> {
+        let settings = settings_changes(&self.running.version, &self.changes);
+        let words = "These changes are not live after a failed release, and take effect too: ";
+        (!settings.is_empty()).then(|| Text::from(words).join(listed(settings.into_iter())).ended())
+    }
+
+    /// A rollback to the running version only reverts.
+    pub(crate) fn discard_step(&self, words: &str) -> Step {
+        let (name, commit) = (&self.name, &self.running.commit);
+        Step::new(words).command(format!("windlass app rollback {name} --to {commit:.12}"))
+    }
+}
+
+/// The changes that bring no other version than the one before them.
+fn settings_changes<'a>(running: &'a AppVersion, changes: &'a [AppFiles]) -> Vec<&'a AppFiles> {
+    let before = [running]
+        .into_iter()
+        .chain(changes.iter().map(|it| &it.version));
+    let pairs = changes.iter().zip(before);
+    let kept = pairs.filter(|(change, before)| change.version.is_like(before));
+    kept.map(|(change, _)| change).collect()
+}
+
+/// The newest first, because a long list is cut.
+fn listed<'a>(changes: impl DoubleEndedIterator<Item = &'a AppFiles>) -> Text {
+    let quoted = changes.rev().map(|it| format!("\"{}\"", it.subject));
+    Text::list(quoted, MOST_LISTED)
+}
