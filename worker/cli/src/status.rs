@@ -118,15 +118,11 @@ pub(super) async fn run(session: &Session<'_>, args: &StatusArgs) -> anyhow::Res
         session.observe(&nodes, &model),
         certificates::seen_from_outside(&prober, &reachable, given),
     );
-    let probes = Probes {
-        nodes: &*nodes,
-        prober: &prober,
-    };
+    let (nodes, prober) = (&*nodes, &prober);
+    let probes = Probes { nodes, prober };
     mention_rolling_task(session, &observed);
     let health = check_health(session, probes, reachable, &observed).await?;
-    let mut alerts = HealthReport::of(&health).into_alerts();
-    alerts.extend(traffic_alerts(session, &model).await);
-    alerts.sort_by_key(|alert| !alert.urgent);
+    let alerts = all_alerts(session, &model, &health).await;
     let history = history::read(session, &model.cluster.name).await;
     let rolled = rolled_commit(session, &observed);
     let shortfall = backup_shortfall(session, rolled.as_deref());
@@ -138,10 +134,7 @@ pub(super) async fn run(session: &Session<'_>, args: &StatusArgs) -> anyhow::Res
         applications: health.applications(&ApplicationTable::default()),
         health: HealthGrid::of(&health),
         alerts: alerts.iter().map(listed).collect(),
-        backups: shortfall.as_ref().map(|it| StatusBackups {
-            missing: it.missing.iter().cloned().collect(),
-            warning: it.line.plain(),
-        }),
+        backups: shortfall.as_ref().map(listed_backups),
         notifications,
         latest: history.latest,
         unfinished: history.unfinished,
@@ -175,6 +168,21 @@ pub(super) async fn run(session: &Session<'_>, args: &StatusArgs) -> anyhow::Res
     let has_trouble = messages.iter().any(|it| it.level == Level::Trouble);
     let is_fine = alerts.is_empty() && !has_trouble;
     Ok(exit(&status, if is_fine { best } else { Exit::Findings }))
+}
+
+/// The urgent ones first.
+async fn all_alerts(session: &Session<'_>, model: &Model, health: &HealthFacts) -> Vec<Alert> {
+    let mut alerts = HealthReport::of(health).into_alerts();
+    alerts.extend(traffic_alerts(session, model).await);
+    alerts.sort_by_key(|alert| !alert.urgent);
+    alerts
+}
+
+fn listed_backups(shortfall: &BackupShortfall) -> StatusBackups {
+    StatusBackups {
+        missing: shortfall.missing.iter().cloned().collect(),
+        warning: shortfall.line.plain(),
+    }
 }
 
 fn listed(alert: &Alert) -> StatusAlert {

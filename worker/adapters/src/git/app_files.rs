@@ -120,11 +120,12 @@ impl AppReader {
     }
 
     fn areas(&mut self, commit: Oid) -> Option<Areas> {
-        if !self.areas.contains_key(&commit) {
-            let areas = self.read_areas(commit)?;
-            self.areas.insert(commit, areas);
+        if let Some(known) = self.areas.get(&commit) {
+            return Some(known.clone());
         }
-        self.areas.get(&commit).cloned()
+        let areas = self.read_areas(commit)?;
+        self.areas.insert(commit, areas.clone());
+        Some(areas)
     }
 
     fn read_areas(&self, commit: Oid) -> Option<Areas> {

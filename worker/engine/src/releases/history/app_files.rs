@@ -44,7 +44,9 @@ impl AppVersion {
     /// Adding or removing a service makes no new version.
     pub fn is_like(&self, other: &Self) -> bool {
         let commits = self.commit.as_ref().zip(other.commit.as_ref());
-        let is_kept = |(service, own)| other.origins.get(service).is_none_or(|it| it == own);
+        let is_kept = |(service, own): (&String, &String)| {
+            other.origins.get(service).is_none_or(|it| it == own)
+        };
         commits.is_none_or(|(own, theirs)| own == theirs) && self.origins.iter().all(is_kept)
     }
 }

@@ -126,7 +126,7 @@ fn differing<'a>(one: &'a Snapshot, other: &'a Snapshot) -> impl Iterator<Item =
     let paths = BTreeSet::from_iter(one.entries.keys().chain(other.entries.keys()));
     paths
         .into_iter()
-        .filter(|path| one.entries.get(*path) != other.entries.get(*path))
+        .filter(move |path| one.entries.get(*path) != other.entries.get(*path))
 }
 
 fn recipients(snapshot: &Snapshot) -> Option<Value> {

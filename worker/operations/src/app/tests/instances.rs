@@ -3,8 +3,8 @@
 use anyhow::Result;
 
 use super::cluster::{COMPOSE, Cluster, IMAGE, Outcome};
-use crate::app::commands::{instances, maintenance, rollback};
-use crate::app::rollback::JobOutlook;
+use crate::app::commands::rollback::{self, JobOutlook};
+use crate::app::commands::{instances, maintenance};
 
 const FEATURES: &str = "components/stacks/kinds/stacks.json";
 const STACK: &str = "# The shop.
