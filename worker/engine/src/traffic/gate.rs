@@ -97,7 +97,7 @@ fn has_shared_part(model: &Model, name: &str) -> bool {
 
 /// The versions that lead to the last one, the oldest first. A return drops the versions that it
 /// undoes, so that one of them is judged when it comes again.
-pub fn lineage<T>(versions: &[T], is_same: impl Fn(&T, &T) -> bool) -> Vec<&T> {
+pub(super) fn lineage<T>(versions: &[T], is_same: impl Fn(&T, &T) -> bool) -> Vec<&T> {
     let mut kept: Vec<&T> = Vec::new();
     for version in versions {
         if let Some(index) = kept.iter().position(|other| is_same(other, version)) {

@@ -8,10 +8,12 @@ mod counter;
 mod gaps;
 mod gate;
 mod loss;
+mod outage;
 mod rise;
 mod route;
 #[cfg(test)]
 mod simulation;
+mod site_release;
 mod slots;
 mod soak;
 mod sums;
@@ -25,9 +27,11 @@ mod watch;
 
 pub use counter::{CountQuery, EdgeCount};
 pub use gaps::{CountGap, CountGaps};
-pub use gate::{is_return, lineage};
+pub use gate::is_return;
 pub use loss::CountLoss;
+pub use outage::{ClusterOutage, OutageCause};
 pub use route::{RequestRoute, RouteScope};
+pub use site_release::{ReleaseResult, ReleaseTenure, SiteRelease, latest_versions};
 pub use slots::{Resolution, TrafficSlot, next_page};
 pub use soak::{SoakReading, SoakStep, Suspicion, TrafficSoak, TurnNodes};
 pub use sums::{DURATION_BOUNDS, RequestSums, SiteTraffic};
@@ -35,6 +39,4 @@ pub use tally::Tally;
 pub use trial::{Steering, TrialReport, TrialStep, Trials};
 pub use trial_order::order_trials;
 pub use verdict::{Control, FailingRoute};
-pub use watch::{
-    BlamedRelease, ReleaseResult, SiteRelease, SiteWatch, TrafficIncident, WatchInput,
-};
+pub use watch::{BlamedRelease, SiteWatch, TrafficIncident, WatchInput};

@@ -1,11 +1,13 @@
-//! Follows one site between rolls: when a rise in failures becomes an incident, which release it
-//! began with, and when it is over.
+//! Follows one site between rolls: when a rise in failures becomes an incident, which release or
+//! outage it began with, and when it is over.
 
 use serde::{Deserialize, Serialize};
 use windlass_model::model::traffic::TrafficPolicy;
 
+use super::outage::ClusterOutage;
 use super::rise::{CALM, RECOVERED, Rise, Timeline, is_raised, last_failure, recovery};
 use super::route::RouteScope;
+use super::site_release::{ReleaseResult, ReleaseTenure, SiteRelease};
 use super::slots::TrafficSlot;
 use super::tally::Tally;
 
@@ -27,30 +29,6 @@ const WORKED: f64 = 7.0;
 /// No release is rolled back automatically after so many seconds. Owners have moved on by then.
 const LAST_ROLLBACK: i64 = 3600;
 
-/// A roll that changed the site or its stack.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SiteRelease {
-    pub result: ReleaseResult,
-    pub started: i64,
-    pub ended: i64,
-    pub commit: String,
-    pub subject: String,
-    /// The roll's name in the reports.
-    pub roll: Option<String>,
-    /// The commits of the site's latest former versions. The last of them ran before this roll.
-    pub former: Vec<String>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum ReleaseResult {
-    RolledOut,
-    /// The roll failed, and left the former version in place.
-    Failed,
-    /// A rollback after the roll.
-    Undone,
-}
-
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlamedRelease {
     pub release: SiteRelease,
@@ -63,7 +41,11 @@ pub struct TrafficIncident {
     pub rise: Rise,
     /// The rise's tally when the incident opened, which a recovery does not dilute.
     pub opened_with: Tally,
+    /// Always a release that serves.
     pub blamed: Option<BlamedRelease>,
+    /// Where an outage explains the failures, no release is blamed.
+    #[serde(default)]
+    pub outage: Option<ClusterOutage>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,6 +65,7 @@ pub struct WatchInput<'a> {
     pub slots: &'a [TrafficSlot],
     /// The oldest first.
     pub releases: &'a [SiteRelease],
+    pub outages: &'a [ClusterOutage],
     pub policy: &'a TrafficPolicy,
     /// A roll is in progress, or a node or a service has just failed.
     pub is_disturbed: bool,
@@ -110,7 +93,9 @@ impl SiteWatch {
         };
         // A scanner's burst has ended by now.
         let is_lasting = rise.is_regression || rise.last_failure >= since;
-        match input.now - since >= wait && is_lasting {
+        let outage = input.outage(&rise);
+        let may_have_healed = outage.is_some_and(|it| !it.is_outlasted_by(&rise));
+        match input.now - since >= wait && is_lasting && !may_have_healed {
             true => Self::Open(Box::new(TrafficIncident::open(rise, input))),
             false => Self::Suspected { since },
         }
@@ -147,30 +132,64 @@ impl<'a> WatchInput<'a> {
         }
     }
 
-    /// A rise that has shown since the last roll of the site. A rollback has ended what came before it.
+    /// A rise that has shown since the last roll of the site. A rollback has ended what came before
+    /// it, and what its releases have answered says nothing about the site's usual failures.
     fn rise(&self, known: Option<&'a RouteScope>, from: i64) -> Option<Rise> {
+        let withdrawn = self
+            .releases
+            .iter()
+            .filter_map(SiteRelease::withdrawn_period);
+        let withdrawn = Vec::from_iter(withdrawn);
+        let is_kept = |slot: &&TrafficSlot| {
+            let mut periods = withdrawn.iter();
+            periods.all(|it| slot.end <= it.start || slot.start >= it.end)
+        };
+        let slots = Vec::from_iter(self.slots.iter().filter(is_kept).cloned());
+        let timeline = Timeline {
+            slots: &slots,
+            ..self.timeline(known)
+        };
         let mut releases = self.releases.iter();
         let undone = releases.rfind(|it| it.result != ReleaseResult::RolledOut);
-        let from = undone.map_or(from, |it| it.ended.max(from));
-        let rise = self.timeline(known).rise(from, self.now)?;
-        let last = self.releases.last();
-        last.is_none_or(|it| it.ended <= rise.last_failure)
-            .then_some(rise)
+        let mut from = undone.map_or(from, |it| it.ended.max(from));
+        loop {
+            let rise = timeline.rise(from, self.now)?;
+            match self.repair(&rise) {
+                Some(release) if release.ended > from => from = release.ended,
+                _ => return Some(rise),
+            }
+        }
     }
 
-    /// The release that the rise followed, unless it was undone. A later one has not repaired it.
+    /// The first release since which the rise's worst route has not failed. What fails after it is
+    /// another incident.
+    fn repair(&self, rise: &Rise) -> Option<&SiteRelease> {
+        let worst = RouteScope::Route(rise.worst.clone());
+        let failed_at = last_failure(&self.timeline(None).points(&worst))?;
+        self.releases.iter().find(|it| it.ended > failed_at)
+    }
+
+    /// The outage that the rise began with, unless a release came between the two.
+    fn outage(&self, rise: &Rise) -> Option<&ClusterOutage> {
+        let released = self.last_release_before(rise).map(|it| it.started);
+        let outages = self.outages.iter().filter(|it| it.explains(rise));
+        let outages = outages.filter(|it| released.is_none_or(|started| started <= it.at));
+        outages.min_by_key(|it| &it.cause)
+    }
+
+    /// Without the releases that were rolled back by then.
+    fn last_release_before(&self, rise: &Rise) -> Option<&SiteRelease> {
+        self.releases.iter().rfind(|it| {
+            let period = it.withdrawn_period();
+            it.result == ReleaseResult::RolledOut
+                && it.started < rise.first_end
+                && period.is_none_or(|period| period.end > rise.since)
+        })
+    }
+
+    /// The release that the rise followed, if it still serves.
     fn blame(&self, rise: &Rise) -> Option<BlamedRelease> {
-        let mut releases = self
-            .releases
-            .iter()
-            .filter(|it| it.started < rise.first_end);
-        let release = releases.rfind(|it| it.result != ReleaseResult::Failed)?;
-        let mut later = self
-            .releases
-            .iter()
-            .filter(|it| it.started > release.started);
-        let is_undone =
-            later.any(|it| it.result == ReleaseResult::Undone && it.commit == release.commit);
+        let release = self.last_release_before(rise)?;
         let points = self.timeline(None).points(&rise.scope);
         let between = points
             .iter()
@@ -180,9 +199,14 @@ impl<'a> WatchInput<'a> {
         let gap = rise.since - release.ended;
         let began_with_it =
             gap <= UNTRIED && -between.log_odds(raised, rise.usual_share().min(raised)) < WORKED;
-        let is_related = release.result == ReleaseResult::RolledOut
+        // The failures may be left over from a release that was rolled back meanwhile.
+        let is_interrupted = self.releases.iter().any(|it| {
+            matches!(it.result, ReleaseResult::Undone | ReleaseResult::Returned)
+                && (release.ended..=rise.since).contains(&it.ended)
+        });
+        let is_related = release.tenure == ReleaseTenure::Serving
             && !release.former.is_empty()
-            && !is_undone
+            && !is_interrupted
             && (began_with_it || gap <= SOON);
         is_related.then(|| BlamedRelease {
             release: release.clone(),
@@ -193,27 +217,41 @@ impl<'a> WatchInput<'a> {
 
 impl TrafficIncident {
     fn open(rise: Rise, input: &WatchInput<'_>) -> Self {
-        Self {
-            blamed: input.blame(&rise),
+        let mut incident = Self {
+            blamed: None,
+            outage: None,
             opened_with: rise.after,
             rise,
-        }
+        };
+        incident.find_cause(input);
+        incident
     }
 
-    fn advance(mut self: Box<Self>, input: &WatchInput<'_>) -> SiteWatch {
-        // A lasting incident must not hide what a later release breaks.
+    /// An outage is kept, because a restarted worker knows only the nodes' last boots.
+    fn find_cause(&mut self, input: &WatchInput<'_>) {
+        let outages = input.outage(&self.rise).into_iter().chain(&self.outage);
+        self.outage = outages.min_by_key(|it| &it.cause).cloned();
+        self.blamed = input.blame(&self.rise).filter(|_| self.outage.is_none());
+    }
+
+    /// The rise that takes this one's place, because a lasting incident must not hide what a later
+    /// release breaks.
+    fn successor(&self, input: &WatchInput<'_>) -> Option<Rise> {
+        let repair = input.repair(&self.rise);
+        if let Some(later) = repair.and_then(|release| input.rise(None, release.ended)) {
+            return Some(later);
+        }
         let known = match &self.rise.scope {
             RouteScope::Site => &RouteScope::Route(self.rise.worst.clone()),
             scope => scope,
         };
-        let later = input
-            .rise(Some(known), self.rise.first_end)
-            .filter(|later| {
-                let is_blamed =
-                    |blamed: BlamedRelease| blamed.release.started >= self.rise.first_end;
-                later.is_regression && input.blame(later).is_some_and(is_blamed)
-            });
-        if let Some(later) = later.filter(|_| !input.is_disturbed) {
+        let later = input.rise(Some(known), self.rise.first_end)?;
+        let is_blamed = |blamed: BlamedRelease| blamed.release.started >= self.rise.first_end;
+        (later.is_regression && input.blame(&later).is_some_and(is_blamed)).then_some(later)
+    }
+
+    fn advance(mut self: Box<Self>, input: &WatchInput<'_>) -> SiteWatch {
+        if let Some(later) = self.successor(input).filter(|_| !input.is_disturbed) {
             return SiteWatch::Open(Box::new(Self::open(later, input)));
         }
         let mut points = input.timeline(None).points(&self.rise.scope);
@@ -224,7 +262,7 @@ impl TrafficIncident {
         self.rise.last_failure = failed_at;
         self.rise.after = points.iter().map(|it| it.sums.sums.tally).sum();
         // The roll may have outlasted the alert's delay, or its report come from another worker.
-        self.blamed = input.blame(&self.rise);
+        self.find_cause(input);
         // A share that has only fallen part of the way is no recovery.
         let usual = self.rise.usual_share();
         let raised = points

@@ -52,6 +52,8 @@ pub struct AlertTracker {
     pub alerts: BTreeMap<AlertKey, TrackedAlert>,
     /// How alerts ended; without those whose subject was removed.
     pub recoveries: BTreeMap<AlertKey, String>,
+    /// When each fault last began, also after it has ended: a failover is over before its effects are counted.
+    pub beginnings: BTreeMap<AlertKey, Timestamp>,
     /// As when a node last answered: the only one may be rebooting.
     in_maintenance: bool,
 }
@@ -64,6 +66,9 @@ impl AlertTracker {
         }
         for diagnosis in &report.diagnoses {
             self.recoveries.remove(&diagnosis.alert.key);
+            if !self.alerts.contains_key(&diagnosis.alert.key) {
+                self.beginnings.insert(diagnosis.alert.key.clone(), now);
+            }
             let tracked = self.alerts.entry(diagnosis.alert.key.clone());
             tracked
                 .or_insert_with(|| TrackedAlert::new(diagnosis, now))

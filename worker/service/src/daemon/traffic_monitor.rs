@@ -15,18 +15,23 @@ use windlass_adapters::queue::QueueBackend;
 use windlass_adapters::store::traffic::TrafficStore;
 use windlass_engine::observed::NodeState;
 use windlass_engine::traffic::{Resolution, SiteWatch, TrafficSlot, WatchInput};
+use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
 use windlass_model::model::names::Label;
+use windlass_model::release::RolledFiles;
 use windlass_report::report::alert::AlertKind;
 use windlass_report::report::traffic::TrafficAlert;
 
 use super::deploy_handler::DeployHandler;
 use super::traffic_undo::UndoChoice;
 use crate::deploy::fleet::SshFleet;
+use crate::deploy::releases::SeenReleases;
 use crate::periodic::PeriodicTask;
-use crate::roll::observation_details::HealthSnapshot;
+use crate::roll::observation_details::{HealthSnapshot, NodeSystem};
 use crate::roll::observe;
-use crate::traffic::{CountingEdge, SEARCHED_REPORTS, StoredWatch, TrafficView, site_history};
+use crate::traffic::{
+    CountingEdge, SEARCHED_REPORTS, StoredWatch, TrafficView, outages, site_history,
+};
 
 /// Until the first health check has found the edges.
 const START_INTERVAL: Duration = Duration::from_secs(2);
@@ -40,8 +45,8 @@ pub(super) struct TrafficMonitor {
     queue: QueueBackend,
     connections: Receiver<Weak<Nodes>>,
     view: TrafficView,
-    /// The report that was stored last when the releases were read.
-    releases_after: Option<i64>,
+    /// The report that was stored last when the releases were read, and what the nodes ran.
+    releases_after: (Option<i64>, Option<RolledFiles>),
     longest_interval: Duration,
     has_read_watch: bool,
 }
@@ -73,7 +78,8 @@ impl PeriodicTask for TrafficMonitor {
         self.view.watch.gaps.clone_from(&before.gaps);
         self.view.is_counted = CountingEdge::all(&health.facts.observed).next().is_some();
         self.read_releases(&health.facts.topology.model).await?;
-        let watch = Box::pin(self.judge(&health, &nodes, before, failing, now)).await?;
+        let checked = (&*health, &*observation.systems);
+        let watch = Box::pin(self.judge(checked, &nodes, before, failing, now)).await?;
         self.view.store.set_watch(now, &watch).await?;
         self.view.store.prune(now).await?;
         let intervals = watch.sites.values().map(SiteWatch::interval);
@@ -106,7 +112,7 @@ impl TrafficMonitor {
                 watch: StoredWatch::default(),
                 recovered: BTreeSet::new(),
             },
-            releases_after: None,
+            releases_after: (None, None),
             deployer,
             queue,
             connections,
@@ -192,7 +198,11 @@ impl TrafficMonitor {
         let reconciler = &self.deployer.reconciler;
         let (store, cluster) = (&reconciler.store, &reconciler.cluster);
         let last = store.report_stored_last(cluster).await?;
-        if std::mem::replace(&mut self.releases_after, last) != last {
+        let source = &reconciler.pipeline.source;
+        let state = SeenReleases::current_state(store, source, cluster).await?;
+        let after = (last, state.and_then(|state| state.live));
+        if self.releases_after != after {
+            self.releases_after = after;
             self.view.releases.clear();
         }
         let visited = self.view.store.totals().await?.into_iter();
@@ -203,7 +213,8 @@ impl TrafficMonitor {
         if !unknown.is_empty() {
             let reports = store.reports(Some(cluster), SEARCHED_REPORTS).await?;
             for (name, site) in unknown {
-                let history = site_history(&reconciler.pipeline.source, &reports, site).await?;
+                let known = (reports.as_slice(), self.releases_after.1.as_ref());
+                let history = site_history(source, known, site).await?;
                 self.view.releases.insert(name.clone(), history.releases);
             }
         }
@@ -212,7 +223,7 @@ impl TrafficMonitor {
 
     async fn judge(
         &mut self,
-        health: &HealthSnapshot,
+        (health, systems): (&HealthSnapshot, &BTreeMap<NodeName, NodeSystem>),
         nodes: &Nodes,
         mut before: StoredWatch,
         mut due: BTreeSet<Label>,
@@ -229,28 +240,26 @@ impl TrafficMonitor {
             return Ok(watch);
         }
         let is_disturbed =
-            !before.sites.is_empty() && is_disturbed(health, nodes, &watch, now).await;
+            !before.sites.is_empty() && is_disturbed((health, systems), nodes, &watch, now).await;
+        let outages = outages(systems, &health.tracker.beginnings, &health.facts.standings);
         let (cluster, model) = (&reconciler.cluster, &health.facts.topology.model);
         for (name, site) in model.sites.iter().filter(|(name, _)| due.contains(*name)) {
-            let policy = site.traffic.clone();
-            let state = before
-                .sites
-                .remove(name)
-                .unwrap_or_default()
-                .advance(&WatchInput {
-                    slots: &self.last_week(name, now).await?,
-                    releases: self.view.releases.get(name).map_or(&[], Vec::as_slice),
-                    policy: &policy,
-                    is_disturbed,
-                    now,
-                });
+            let (policy, state) = (&site.traffic, before.sites.remove(name));
+            let state = state.unwrap_or_default().advance(&WatchInput {
+                slots: &self.last_week(name, now).await?,
+                releases: self.view.releases.get(name).map_or(&[], Vec::as_slice),
+                outages: &outages,
+                policy,
+                is_disturbed,
+                now,
+            });
             let known = before.alerts.iter().find(|alert| alert.site == *name);
             if let Some(incident) = state.incident() {
                 let choice = UndoChoice {
                     reconciler,
                     queue: &self.queue,
                     site: name,
-                    condemned: incident.condemned(&policy, now).is_some(),
+                    condemned: incident.condemned(policy, now).is_some(),
                 };
                 let alert = TrafficAlert {
                     site: name.clone(),
@@ -293,9 +302,10 @@ impl TrafficMonitor {
     }
 }
 
-/// Whether a roll, at any worker, or a failover may yet end the failures.
+/// Whether a roll, at any worker, or a failover may yet end the failures. So may a reboot that no
+/// health check has seen yet.
 async fn is_disturbed(
-    health: &HealthSnapshot,
+    (health, systems): (&HealthSnapshot, &BTreeMap<NodeName, NodeSystem>),
     nodes: &Nodes,
     watch: &StoredWatch,
     now: i64,
@@ -315,5 +325,9 @@ async fn is_disturbed(
         .keys()
         .filter(|it| observed.state(it).is_some());
     let observed = observe::releases(nodes, &Vec::from_iter(reachable.cloned())).await;
-    observed.states().any(NodeState::is_changing)
+    let has_rebooted = |(node, system): (&NodeName, &NodeSystem)| {
+        let state = observed.state(node);
+        state.is_some_and(|state| state.boot_id != system.boot_id)
+    };
+    observed.states().any(NodeState::is_changing) || systems.iter().any(has_rebooted)
 }

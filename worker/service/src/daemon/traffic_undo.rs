@@ -32,7 +32,8 @@ impl UndoChoice<'_> {
         incident: &TrafficIncident,
         known: Option<&TrafficAlert>,
     ) -> Result<Option<Undo>> {
-        let Some(release) = incident.blamed.as_ref().map(|blamed| &blamed.release) else {
+        let cause = incident.blamed.as_ref().filter(|it| it.began_with_it);
+        let Some(release) = cause.map(|blamed| &blamed.release) else {
             return Ok(None);
         };
         let (store, cluster) = (&self.reconciler.store, &self.reconciler.cluster);

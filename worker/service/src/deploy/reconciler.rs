@@ -191,7 +191,7 @@ impl<F: Fleet> Reconciler<F> {
         let (source, reports) = (&self.pipeline.source, reports.unwrap_or_default());
         for (name, site) in &model.sites {
             if gate.sites.contains_key(name) {
-                let history = site_history(source, &reports, site).await;
+                let history = site_history(source, (&reports, None), site).await;
                 let earlier =
                     site_versions(source, name, &history.unwrap_or_default().versions).await;
                 if SiteVersions::of(model, name).is_return(&earlier) {

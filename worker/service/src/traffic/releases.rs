@@ -1,22 +1,17 @@
-//! Finds the rolls that changed a site or its stack, in the worker's reports and its mirror.
-
-use std::collections::BTreeMap;
+//! A site's releases: its application's history, and the changes to the site's own file.
 
 use anyhow::Result;
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::reports::Report;
-use windlass_engine::outcome::Outcome;
-use windlass_engine::traffic::{ReleaseResult, SiteRelease, lineage};
+use windlass_engine::releases::{AppFiles, AppHistory, AppVersion, application_of};
+use windlass_engine::traffic::{SiteRelease, latest_versions};
+use windlass_model::ids::Digest;
 use windlass_model::model::names::Label;
 use windlass_model::model::{Defined, Site};
+use windlass_model::release::RolledFiles;
 
 use super::versions::SiteVersions;
-
-/// So many versions are read to recognise a rollback. The nodes keep the images of two.
-const SEARCHED_VERSIONS: usize = 4;
-
-/// The ids of the site's file and of its stack's folder.
-type FileIds = [Option<String>; 2];
+use crate::app_history;
 
 /// So many reports are searched.
 pub(crate) const SEARCHED_REPORTS: u32 = 200;
@@ -29,32 +24,58 @@ pub(crate) struct SiteHistory {
     pub(crate) versions: Vec<String>,
 }
 
-/// `reports` begin with the newest.
+/// `reports` begin with the newest. `live` is what the nodes run, if that is known.
 pub(crate) async fn site_history(
     source: &GitSource,
-    reports: &[Report],
+    (reports, live): (&[Report], Option<&RolledFiles>),
     site: &Defined<Site>,
 ) -> Result<SiteHistory> {
-    let rolls = reports
-        .iter()
-        .filter(|report| !matches!(report.outcome, Outcome::Refused { .. }));
-    let commits = Vec::from_iter(rolls.map(|report| report.commit.clone()));
-    let files = source
-        .folder_versions(commits.clone(), site.file.to_string())
-        .await?;
-    let stacks = match site.stack() {
-        Some(stack) => {
-            source
-                .folder_versions(commits, format!("stacks/{stack}"))
-                .await?
-        }
-        None => files.clone(),
-    };
-    let ids = files.into_iter().filter_map(|(commit, file)| {
-        let stack = stacks.get(&commit)?.clone();
-        Some((commit, [file, stack]))
+    let stack = site.stack().unwrap_or_default();
+    let (all, cache, live) = (reports.to_vec(), source.clone(), live.cloned());
+    let reading = source.with_app(stack, move |reader| {
+        let rolls = app_history::rolls(reader, &all, &|commit| cache.cached_files(commit));
+        (rolls, live.and_then(|live| reader.files(&live)))
     });
-    Ok(history(reports, &BTreeMap::from_iter(ids)))
+    let (mut rolls, mut live) = reading.await?;
+    if application_of(&site.file, &[stack.to_owned()].into()).is_none() {
+        let commits = rolls.iter().map(|it| it.roll.commit.clone()).collect();
+        let ids = source
+            .folder_versions(commits, site.file.to_string())
+            .await?;
+        for roll in &mut rolls {
+            let (commit, files) = (&roll.roll.commit, roll.files.take());
+            let id = ids.get(commit).and_then(Option::as_deref);
+            roll.files = id.map(|id| with_site_file(files, id, commit));
+        }
+        // Its digest lacks the site's file.
+        live = None;
+    }
+    let history = AppHistory::derive(&rolls, live.as_ref());
+    let subject = |id| {
+        let report = reports.iter().find(|report| report.id == id);
+        report.map(|it| it.subject.clone()).unwrap_or_default()
+    };
+    Ok(SiteHistory {
+        releases: SiteRelease::all(&history, subject),
+        versions: latest_versions(&history.releases),
+    })
+}
+
+/// Adds the file of a site that is not named after a stack. Without a stack, it is the whole version.
+fn with_site_file(files: Option<AppFiles>, id: &str, commit: &str) -> AppFiles {
+    let digest = files.as_ref().map(|it| it.digest.to_string());
+    let own_version = || AppVersion {
+        origins: [(String::new(), id.to_owned())].into(),
+        ..AppVersion::default()
+    };
+    AppFiles {
+        digest: Digest::of_parts([id.as_bytes(), digest.unwrap_or_default().as_bytes()]),
+        registries: None,
+        version: files.map_or_else(own_version, |it| it.version),
+        commit: commit.to_owned(),
+        subject: String::new(),
+        author: String::new(),
+    }
 }
 
 /// Leaves out the commits that cannot be read.
@@ -73,123 +94,4 @@ pub(crate) async fn site_versions(
         }
     }
     versions
-}
-
-fn history(reports: &[Report], ids: &BTreeMap<String, FileIds>) -> SiteHistory {
-    // The versions that were rolled out and not undone, each with its first commit.
-    let mut live: Vec<(&FileIds, &String)> = Vec::new();
-    let mut releases = Vec::new();
-    for report in reports.iter().rev() {
-        let Some(own) = ids.get(&report.commit) else {
-            continue;
-        };
-        let (former, last) = (latest_commits(&live), live.last().copied());
-        let result = match report.outcome {
-            Outcome::TakenBack { .. } if last.is_some_and(|(_, it)| *it == report.commit) => {
-                live.pop();
-                ReleaseResult::Undone
-            }
-            _ if own[0].is_none() || last.is_some_and(|(ids, _)| ids == own) => continue,
-            Outcome::RolledOut { .. } => {
-                live.push((own, &report.commit));
-                ReleaseResult::RolledOut
-            }
-            Outcome::RolledBack { .. } => ReleaseResult::Failed,
-            // A new worker finds the version that runs, or an edit has changed no file.
-            Outcome::Unchanged { .. } => {
-                live.push((own, &report.commit));
-                continue;
-            }
-            _ => continue,
-        };
-        releases.push(SiteRelease {
-            result,
-            started: report.started.as_second(),
-            ended: report.ended.as_second(),
-            commit: report.commit.clone(),
-            subject: report.subject.clone(),
-            roll: report.roll.clone(),
-            former,
-        });
-    }
-    SiteHistory {
-        releases,
-        versions: latest_commits(&live),
-    }
-}
-
-fn latest_commits(live: &[(&FileIds, &String)]) -> Vec<String> {
-    let kept = lineage(live, |(one, _), (other, _)| one == other);
-    let latest = &kept[kept.len().saturating_sub(SEARCHED_VERSIONS)..];
-    latest.iter().map(|(_, commit)| (*commit).clone()).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use jiff::Timestamp;
-    use windlass_engine::outcome::RollFailure;
-
-    use super::*;
-
-    /// Each roll is its outcome's sign and the site's version, which is also its commit.
-    fn after(rolls: &str) -> SiteHistory {
-        let reports = rolls.rsplit(' ').map(|roll| {
-            let (sign, commit) = roll.split_at(1);
-            let (nodes, skipped) = (Vec::new(), Vec::new());
-            let outcome = match sign {
-                "=" => Outcome::Unchanged { skipped },
-                "+" => Outcome::RolledOut {
-                    nodes,
-                    skipped,
-                    uncounted: [].into(),
-                },
-                "-" => Outcome::TakenBack {
-                    nodes,
-                    deferred: Vec::new(),
-                },
-                _ => Outcome::RolledBack {
-                    failure: RollFailure::new(&"vps1".parse().unwrap(), "soak", "", ""),
-                    nodes,
-                    kept: Vec::new(),
-                    deferred: Vec::new(),
-                },
-            };
-            Report {
-                id: 0,
-                roll: None,
-                cluster: "example".parse().unwrap(),
-                commit: commit.to_owned(),
-                subject: String::new(),
-                bundle: None,
-                reviewed: None,
-                trigger: String::new(),
-                started: Timestamp::UNIX_EPOCH,
-                ended: Timestamp::UNIX_EPOCH,
-                outcome,
-            }
-        });
-        let ids = ('a'..='f').map(|it| (it.to_string(), [Some(it.to_string()), None]));
-        history(&Vec::from_iter(reports), &BTreeMap::from_iter(ids))
-    }
-
-    #[test]
-    fn a_release_knows_the_versions_that_led_to_it() {
-        for (case, rolls, former, versions) in [
-            ("the first", "+a", "", "a"),
-            ("a new worker", "=a +b", "a", "ab"),
-            ("another site's roll", "+a +b +b", "a", "ab"),
-            ("after a failure", "+a !b +c", "a", "ac"),
-            ("after a rollback", "+a +b -b +c", "a", "ac"),
-            ("two reverts", "+a +b +a +c +a", "ac", "a"),
-            ("many", "+a +b +c +d +e +f", "bcde", "cdef"),
-        ] {
-            let history = after(rolls);
-            let last = history.releases.last().unwrap();
-            assert_eq!(
-                [last.former.concat(), history.versions.concat()],
-                [former, versions],
-                "{case}"
-            );
-        }
-    }
 }

@@ -137,6 +137,7 @@ pub(super) fn watch(world: &mut World, seconds: i64) -> Option<(TrafficIncident,
         subject: String::new(),
         roll: None,
         former: vec!["old".to_owned()],
+        tenure: crate::traffic::ReleaseTenure::Serving,
     }];
     let hours = Resolution::Hour.floor(EPOCH);
     let history = CountQuery {
@@ -164,6 +165,7 @@ pub(super) fn watch(world: &mut World, seconds: i64) -> Option<(TrafficIncident,
         state = state.advance(&WatchInput {
             slots: &slots,
             releases: &releases,
+            outages: &[],
             policy: &policy,
             is_disturbed: since_failover.is_some_and(|seconds| seconds < 180.0),
             now,

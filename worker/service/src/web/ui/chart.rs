@@ -100,6 +100,7 @@ fn mark(view: &PageView, release: &SiteRelease, x: f64) -> Value {
     let (class, outcome) = match release.result {
         ReleaseResult::RolledOut => ("release", "rolled out"),
         ReleaseResult::Failed | ReleaseResult::Undone => ("rollback", "rolled back"),
+        ReleaseResult::Returned => ("rollback", "returned to an earlier version"),
     };
     let commit = Text::commit(&release.commit, &release.subject).plain();
     let time = view.moment(Timestamp::from_second(release.ended).unwrap_or_default());

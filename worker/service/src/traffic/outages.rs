@@ -1,0 +1,66 @@
+//! Finds the reboots and failovers that the health checks have seen.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use windlass_engine::members::Standing;
+use windlass_engine::traffic::{ClusterOutage, OutageCause};
+use windlass_model::ids::NodeName;
+use windlass_report::report::alert::{AlertKey, AlertKind};
+
+use crate::roll::observation_details::NodeSystem;
+
+/// `faults`: when each was first seen.
+pub(crate) fn outages(
+    systems: &BTreeMap<NodeName, NodeSystem>,
+    faults: &BTreeMap<AlertKey, Timestamp>,
+    standings: &[Standing],
+) -> Vec<ClusterOutage> {
+    // The fault of a component without members can be the release's own.
+    let has_members = |name: &str| {
+        let mut all = standings.iter();
+        all.any(|it| it.component.as_str() == name && !it.machines.is_empty())
+    };
+    let faults = faults.iter().filter_map(|(key, since)| {
+        let cause = match key.kind {
+            AlertKind::NodeAway => OutageCause::LostNode(key.subject.parse().ok()?),
+            AlertKind::Component if has_members(&key.subject) => {
+                OutageCause::Failover(key.subject.clone())
+            }
+            _ => return None,
+        };
+        Some((cause, *since))
+    });
+    let reboots = systems.iter();
+    let reboots = reboots.map(|(node, system)| (OutageCause::Reboot(node.clone()), system.booted));
+    let outages = reboots.chain(faults).map(|(cause, time)| ClusterOutage {
+        cause,
+        at: time.as_second(),
+    });
+    outages.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_application_s_own_faults_are_no_outage() {
+        let time = |second| Timestamp::from_second(second).unwrap();
+        let node = |name: &str| name.parse::<NodeName>().unwrap();
+        let system = NodeSystem {
+            boot_id: String::new(),
+            name: String::new(),
+            booted: time(1),
+        };
+        let faults = BTreeMap::from([
+            (AlertKind::NodeAway.about("vps2"), time(2)),
+            (AlertKind::Component.about("stacks"), time(3)),
+            (AlertKind::application("shop"), time(4)),
+        ]);
+        let found = outages(&[(node("vps1"), system)].into(), &faults, &[]);
+        let found = Vec::from_iter(found.into_iter().map(|it| (it.cause, it.at)));
+        let reboot = (OutageCause::Reboot(node("vps1")), 1);
+        assert_eq!(found, [reboot, (OutageCause::LostNode(node("vps2")), 2)]);
+    }
+}
