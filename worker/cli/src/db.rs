@@ -6,7 +6,6 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use windlass_model::ids::NodeName;
-use windlass_model::model::names::Label;
 use windlass_operations::db::{self, DatabaseChoice};
 
 use super::Exit;
@@ -47,11 +46,11 @@ pub(crate) enum DbCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct DatabaseArgs {
-    /// The application, or a file in databases/.
-    name: Label,
+    /// The application, a file in databases/, or a restored copy such as shop_old.
+    name: String,
     /// The service of a database in a container, if there are several.
     service: Option<String>,
-    /// One of the container's databases.
+    /// Another database of the same server, such as a restored copy.
     #[arg(long, value_name = "NAME")]
     database: Option<String>,
     /// Use this node.
