@@ -139,6 +139,13 @@ class Logs(Tables):
         ]
         self.check(message, rows)
 
+    def test_a_failed_build_belongs_to_no_service(self) -> None:
+        build = {"service": "migrate", "failed": True, "build": True}
+        job, success = {"service": "migrate", "failed": True}, {"service": "web", "failed": False}
+        self.check(log_plan.origin_of, [("a build", build, "build"), ("a job, as 0.7.0 kept it", job, "migrate")])
+        kept = [build, job, success]
+        self.check(log_plan.failures_of, [("another service", kept, "web", [build]), ("the stack", kept, "", [build, job])])
+
     def test_a_lasting_crash_loop(self) -> None:
         rows = [
             ("it goes on", ends(0, 5, 10, 15, 20, uptime=0), 24, True),
@@ -210,6 +217,11 @@ class Crashes(Tables):
             ("a kill while the container started", kill, 50, 40, ["c30"], 1),
         ]
         self.check(lambda *arguments: len(crash_plan.ongoing(*arguments)), rows)
+
+    def test_the_crashes_of_earlier_releases_are_settled(self) -> None:
+        earlier, own = Crash(Kind.EXIT, 10, "old", "", 1), Crash(Kind.EXIT, 30, "new", "", 1)
+        kill = Crash(Kind.MEMORY, 15, "running", "", 1)
+        self.assertEqual(crash_plan.unsettled([earlier, kill, own], 40, 20, ["running"]), [kill, own])
 
     def test_a_repeated_event_counts_once(self) -> None:
         known = {"web": ends(30)}

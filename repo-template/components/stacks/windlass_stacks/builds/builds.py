@@ -143,7 +143,7 @@ def _failure(service: Service, name: str, error: StepError) -> StepError:
     now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}Z"
     texts = [logs.shown(service, line)[: logs.LONGEST_LINE] for line in error.output or [str(error)]]
     log = logs.Log([(now, text) for text in texts], None)
-    logs.keep(service, {"ID": service.compose.image}, log, has_failed=True)
+    logs.keep(service, {"ID": service.compose.image}, log, has_failed=True, is_build=True)
     _, printed = build_plan.failed_step(texts)
     index = log_plan.first_error([(now, text) for text in printed])
     telling = printed[-1 if index is None else index] if printed else ""
@@ -151,6 +151,6 @@ def _failure(service: Service, name: str, error: StepError) -> StepError:
     return ContainerError(
         f"{service.stack} {version_of(service.compose.image)} failed to build on {name}",
         verdicts.quoting(cause if len(cause) <= 250 or not error.output else f"{cause[:120]} ... {cause[-120:]}", telling),
-        f"windlass app logs {service.stack} {service.name} --failed",
+        f"windlass app logs {service.stack} --failed",
         log.texts(),
     )

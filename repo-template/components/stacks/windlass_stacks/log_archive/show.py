@@ -17,7 +17,7 @@ from ..definitions import load, node
 from ..errors import StepError
 from ..masks_plan import Masks
 from ..one_off import containers as one_off
-from ..status import logs
+from ..status import log_plan, logs
 from . import search, search_plan
 from .quota_plan import Gap
 from .search_plan import Entry, Origin, Query, Versions
@@ -82,7 +82,8 @@ def _kept(query: Query, masks: Masks) -> list[Entry]:
     found = set()
     with suppress(StepError):
         for log in logs.kept(query.stack, query.service):
-            found |= {Entry(search_plan.parse_time(time), Origin(log["service"], ""), text) for time, text in log["lines"]}
+            origin = Origin(log_plan.origin_of(log), "")
+            found |= {Entry(search_plan.parse_time(time), origin, text) for time, text in log["lines"]}
     return sorted(_masked_again(found, query, masks))
 
 

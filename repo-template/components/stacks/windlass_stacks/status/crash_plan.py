@@ -73,13 +73,15 @@ def with_crash(known: dict[str, list[Crash]], name: str, new: Crash) -> dict[str
     return recent | {name: [*crashes, new][-MOST_REMEMBERED:]}
 
 
-def ongoing(crashes: list[Crash], now: float, verified: float = 0, running: Collection[str] = ()) -> list[Crash]:
-    """The crashes to report, also while the container is up between two of them.
-
-    At the time `verified`, a roll or restart found the service healthy. That settles all containers that had ended.
-    """
+def unsettled(crashes: list[Crash], now: float, verified: float, running: Collection[str]) -> list[Crash]:
+    """At the time `verified`, a roll or restart found the service healthy. That settles all containers that had ended."""
     recent = [crash for crash in crashes if now - crash.time < REMEMBERED]
-    recent = [crash for crash in recent if crash.time > verified or crash.container in running]
+    return [crash for crash in recent if crash.time > verified or crash.container in running]
+
+
+def ongoing(crashes: list[Crash], now: float, verified: float = 0, running: Collection[str] = ()) -> list[Crash]:
+    """The crashes to report, also while the container is up between two of them."""
+    recent = unsettled(crashes, now, verified, running)
     kills = [crash for crash in recent if crash.kind is Kind.MEMORY]
     if kills and now - kills[-1].time < HOUR:
         return kills

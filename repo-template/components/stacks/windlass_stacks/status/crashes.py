@@ -84,6 +84,15 @@ def since(name: str, moment: float) -> list[Crash]:
     return [crash for crash in _known().get(name, []) if crash.time > moment]
 
 
+def unsettled(name: str, container: str) -> list[Crash]:
+    """The crashes since the service's last release or restart, and those within its present container."""
+    known, moment = _known().get(name, []), 0.0
+    # Without quorum, all that are remembered count.
+    with suppress(StepError):
+        moment = verified(name) if known else 0
+    return crash_plan.unsettled(known, time.time(), moment, [container])
+
+
 def ongoing(name: str) -> list[Crash]:
     """Queries Docker only after a recent crash."""
     known, now = _known().get(name), time.time()

@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
 
+from windlass_lib.docker import Json
+
 # Time and text.
 Line = tuple[str, str]
 
@@ -42,6 +44,16 @@ PYTHON_EXCEPTION = re.compile(r"([a-zA-Z_]\w*\.)*[A-Z]\w*[a-z]\w*(: |$)")
 JAVA_CAUSE = "Caused by: "
 # It passes every error on as a notice.
 PHP_FPM = "PHP message: "
+
+
+def origin_of(kept: Json) -> str:
+    """The label of a kept log's lines. A build belongs to all services with its image, so it is named after none."""
+    return "build" if kept.get("build") else str(kept["service"])
+
+
+def failures_of(kept: Sequence[Json], service: str) -> list[Json]:
+    """Those of one service and of the stack's builds, or without a name all."""
+    return [log for log in kept if log["failed"] and (service in ("", log["service"]) or log.get("build"))]
 
 
 def without_requests(text: str) -> str:

@@ -70,10 +70,10 @@ def read(service: Service, task: Json, tail: int = SEARCHED_LINES) -> Log:
     return Log(lines, log_plan.first_error(lines, verdicts.has_ended(task)))
 
 
-def keep(service: Service, task: Json, log: Log, has_failed: bool) -> None:
+def keep(service: Service, task: Json, log: Log, has_failed: bool, is_build: bool = False) -> None:
     """One failure and one success of each service. Losing a log must not fail a roll."""
     lines = log_plan.excerpt(log.lines, log.error, KEPT_BYTES)
-    value = {"service": service.name, "task": task.get("ID"), "failed": has_failed, "lines": lines}
+    value = {"service": service.name, "task": task.get("ID"), "failed": has_failed, "build": is_build, "lines": lines}
     with suppress(StepError):
         records.put(RECORD, f"{service.stack}/{service.name}/{has_failed}", json.dumps(value), service.stack)
 

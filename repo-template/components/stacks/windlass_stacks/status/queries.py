@@ -48,7 +48,7 @@ def show_last_error(stack: Stack) -> None:
 
 
 def show_failures(stack_name: str, name: str) -> None:
-    failures = [log for log in logs.kept(stack_name, name) if log["failed"]]
+    failures = log_plan.failures_of(logs.kept(stack_name, ""), name)
     if not failures:
         raise StepError(f"no failed start or job of {name or stack_name} is recorded")
     _print(_kept_lines(failures))
@@ -56,7 +56,7 @@ def show_failures(stack_name: str, name: str) -> None:
 
 def _kept_lines(kept: list[Json]) -> list[tuple[str, str]]:
     by_task = {log["task"]: log for log in sorted(kept, key=lambda log: log["failed"])}
-    return [(time, f"{log['service']} | {text}") for log in by_task.values() for time, text in log["lines"]]
+    return [(time, f"{log_plan.origin_of(log)} | {text}") for log in by_task.values() for time, text in log["lines"]]
 
 
 def _print(lines: list[tuple[str, str]]) -> None:

@@ -3,7 +3,6 @@
 import json
 import os
 import sys
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -18,7 +17,7 @@ from ..handover.plan import NAME
 from ..one_off import containers as one_off
 from ..rendered import parse
 from ..swarm.spec import SERVICE, STACK
-from . import crash_plan, crashes, usage_plan
+from . import crashes, usage_plan
 from .crash_plan import Kind
 from .usage_plan import ContainerUsage, NodeUsage
 
@@ -35,7 +34,7 @@ def _measure_container(container: Json) -> ContainerUsage | None:
     if not (details := docker.inspect(f"/containers/{container['Id']}/json")):
         return None
     stats = (is_running and docker.inspect(f"/containers/{container['Id']}/stats?stream=false")) or {}
-    recent = crashes.since(_swarm_name(container), time.time() - crash_plan.REMEMBERED)
+    recent = crashes.unsettled(_swarm_name(container), container["Id"])
     kills = sum(crash.kind is Kind.MEMORY for crash in recent)
     return ContainerUsage(
         stack=labels.get(STACK) or labels[one_off.STACK],

@@ -20,7 +20,7 @@ class ContainerUsage:
     cpu_limit: float
     memory: int | None
     memory_limit: int
-    # On this node, within the time for which crashes are remembered.
+    # On this node, since the service's last release or restart.
     restarts: int
     memory_kills: int
 
