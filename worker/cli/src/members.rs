@@ -61,8 +61,8 @@ impl Listener for Shown<'_> {
         self.done.lock().push((component.clone(), step.to_owned()));
     }
 
-    fn failed(&self, component: &ComponentName, step: &str, why: &str) {
-        let text = Text::told(&format!("{component}: not done: {step}: {why}"));
+    fn failed(&self, component: &ComponentName, words: &str) {
+        let text = Text::told(&format!("{component}: {words}"));
         self.output.step("", &text);
     }
 }

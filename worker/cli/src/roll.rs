@@ -397,11 +397,12 @@ fn describe_gates(all: usize, excused: usize) -> Option<Text> {
     match (all, excused) {
         (0, _) => None,
         (1, 0) => Some("Its gate passes.".into()),
-        (1, _) => Some("Its gate failed before the roll and did not count.".into()),
+        (1, _) => Some("Its gate was failing already, so it could not stop the roll.".into()),
         (all, 0) => Some(format!("All {all} gates pass.").into()),
         (all, failed) => {
-            let words =
-                format!("{failed} of {all} gates failed before the roll and did not count.");
+            let words = format!(
+                "{failed} of {all} gates were failing already, and could not stop the roll."
+            );
             Some(words.into())
         }
     }

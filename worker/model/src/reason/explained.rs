@@ -7,6 +7,8 @@ use super::command_end::CommandEnd;
 const CAUSE: &str = "; cause: ";
 /// Begins the last line of a command whose failure no later probe can undo.
 pub(super) const FATAL: &str = "fatal: ";
+/// In the headline of the component `stacks`, before the job's name.
+const JOB: &str = " in its job ";
 const COMMAND: &str = "; see `";
 const REMEDY: &str = "; fix with `";
 
@@ -40,6 +42,11 @@ impl<'a> ExplainedFailure<'a> {
             command: advised.map(|(_, command)| command),
             remedy: remedied.map(|(_, command)| command),
         })
+    }
+
+    /// The name of the job that has failed, such as a migration.
+    pub fn job(&self) -> Option<&'a str> {
+        self.headline.split_once(JOB)?.1.split(' ').next()
     }
 
     /// As a gate writes it whose failure no later probe can undo. The headline must not contain ": ".

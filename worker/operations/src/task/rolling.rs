@@ -165,7 +165,7 @@ impl Listener for RollingConsole<'_> {
             .step("", &Text::told(&format!("{component}: {step}")));
     }
 
-    fn failed(&self, component: &ComponentName, step: &str, why: &str) {
-        self.done(component, &format!("not done: {step}: {why}"));
+    fn failed(&self, component: &ComponentName, words: &str) {
+        self.done(component, words);
     }
 }

@@ -10,6 +10,10 @@ use windlass_model::reason::{ExplainedFailure, GateFailure};
 use super::message::{Step, Text};
 use super::public::Public as _;
 
+/// For a reader who does not get the step's evidence.
+const WITHHELD_CAUSE: &str =
+    "The cause can quote a log, so it is not shown here. `windlass status` has it.";
+
 /// "Rolled back: http://blog.example.org/ answered 503 on vps1."
 pub fn rolled_back(failure: &RollFailure) -> Text {
     Text::from("Rolled back: ").join(failed(failure)).ended()
@@ -59,6 +63,13 @@ pub fn headline(message: &str) -> Option<Text> {
     ExplainedFailure::parse(message).map(|explained| Text::told(explained.headline))
 }
 
+/// What a rollback leaves of a job that has failed.
+pub(crate) fn job_remains(failure: &RollFailure) -> Option<Text> {
+    let job = explained_action(failure)?.job()?;
+    let words = "Data is not rolled back: what {} has changed stays, such as the migrations before the failed one.";
+    Some(Text::fill(words, [job]))
+}
+
 /// The cause and the command of such a message. The cause is evidence, and so private.
 pub fn explanation(message: &str) -> Vec<Step> {
     let Some(explained) = ExplainedFailure::parse(message) else {
@@ -66,7 +77,7 @@ pub fn explanation(message: &str) -> Vec<Step> {
     };
     let fix = match explained.remedy {
         Some(remedy) => Step::new("Fix the cause, and push:").command(remedy),
-        None => Step::new("Fix the cause."),
+        None => Step::new(Text::private("Fix the cause.".into(), WITHHELD_CAUSE)),
     };
     let mut steps = vec![fix.evidence([explained.cause.to_owned()])];
     let read = |command: &str| Step::new("Read the log:").command(command);
@@ -169,6 +180,30 @@ mod tests {
             1
         );
         assert!(headline("a: exit status 1: printed; cause: c").is_none());
+    }
+
+    #[test]
+    fn a_reader_who_does_not_get_the_cause_is_told_where_it_is() {
+        let step = &explanation("a: b; cause: KeyError")[0];
+        assert_eq!(step.text.plain(), "Fix the cause.");
+        assert!(
+            step.public()
+                .text
+                .plain()
+                .contains("`windlass status` has it")
+        );
+    }
+
+    #[test]
+    fn only_a_failed_job_leaves_its_changes() {
+        let remains = |headline: &str| {
+            let message = format!("run migrations: {headline} on vps1; cause: it in its job x");
+            let failure = RollFailure::new(&node("vps1"), "activate", "activate", &message);
+            job_remains(&failure).map(|text| text.plain())
+        };
+        let text = remains("hc 2 failed in its job migrate").unwrap();
+        assert!(text.contains("what migrate has changed stays"), "{text}");
+        assert_eq!(remains("hc 2 crashed at start"), None);
     }
 
     #[test]

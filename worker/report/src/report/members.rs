@@ -1,13 +1,15 @@
 //! How components with members stand, and what a person can do about it.
 
 use jiff::ZonedDateTime;
+use windlass_engine::members::policy::StepError;
 use windlass_engine::members::{Standing, StepKind, Wait};
 use windlass_model::ids::NodeName;
+use windlass_model::reason::ExplainedFailure;
 
-use super::failure;
 use super::message::{Level, Message, Step, Text};
 use super::node_list::with_verb;
 use super::times::{moment, when};
+use super::{failure, progress};
 
 /// More names are counted.
 const MOST: usize = 5;
@@ -198,6 +200,28 @@ pub fn done(node: &NodeName, kind: &StepKind, founded: bool) -> String {
         StepKind::Remove => format!("{node} left"),
         StepKind::Apply => format!("applied on {node}"),
         StepKind::Once => format!("{node} ran the cluster-wide actions"),
+    }
+}
+
+/// A step that has failed, or that has to wait.
+pub fn not_done(node: &NodeName, kind: &StepKind, error: &StepError) -> String {
+    if let StepError::NotYet(why) = error {
+        return format!("{node} {}", progress::waits(why));
+    }
+    let why = error.to_string();
+    let step = match kind {
+        StepKind::Bootstrap => "bootstrap".to_owned(),
+        StepKind::Join => "join".to_owned(),
+        StepKind::Start | StepKind::Wake => "start".to_owned(),
+        StepKind::Invite(other) => format!("invite {other}"),
+        StepKind::Forget(other) => format!("forget {other}"),
+        StepKind::Remove => "leave".to_owned(),
+        StepKind::Apply => "finish its setup".to_owned(),
+        StepKind::Once => "run the cluster-wide actions".to_owned(),
+    };
+    match ExplainedFailure::parse(&why) {
+        Some(explained) => format!("{}: {}", explained.headline, explained.cause),
+        None => format!("{node} could not {step}: {why}"),
     }
 }
 

@@ -7,6 +7,7 @@ use windlass_engine::roll::{
 };
 use windlass_model::finding::{Findings, Severity};
 use windlass_model::ids::NodeName;
+use windlass_model::reason::NotYet;
 
 use super::failure::{gate_name, reason};
 use super::message::Text;
@@ -75,8 +76,11 @@ pub fn awaited<'a>(state: &RollState, event: &'a RollEvent) -> Option<OfNode<'a,
         } => {
             let nodes = state.nodes.values();
             let ready = nodes.filter(|node| node.phase >= TurnPhase::Ready).count();
-            let all = state.nodes.len();
-            return Some((None, format!("{ready} of {all} nodes are prepared")));
+            let words = match state.nodes.len() {
+                1 => "sending the release to the node".to_owned(),
+                all => format!("sending the release to the nodes: {ready} of {all} done"),
+            };
+            return Some((None, words));
         }
         RollEvent::Begun { act, .. } => doing(*act).to_owned(),
         RollEvent::Lost { node, message, .. } | RollEvent::NoAnswer { node, message } => {
@@ -141,6 +145,9 @@ fn failed_step(event: &RollEvent) -> Option<Text> {
     else {
         return None;
     };
+    if what == NotYet::STEP {
+        return Some(Text::told(&waits(message)));
+    }
     let of = culprit.as_ref().unwrap_or(node);
     let mut text = reason(&RollFailure::new(of, act.word(), what, message));
     if of != node {
@@ -153,6 +160,11 @@ fn failed_step(event: &RollEvent) -> Option<Text> {
     })
 }
 
+/// Of an action that cannot be done yet.
+pub(super) fn waits(message: &str) -> String {
+    format!("has to wait: {}", NotYet(message).awaited())
+}
+
 fn failed_before(failing: &[Failing]) -> Option<Text> {
     let Failing { node, gate, seen } = failing.first()?;
     let first = reason(&RollFailure::new(
@@ -162,8 +174,10 @@ fn failed_before(failing: &[Failing]) -> Option<Text> {
         seen,
     ));
     let words = match failing.len() {
-        1 => "1 gate failed before the roll, and does not count: ".to_owned(),
-        count => format!("{count} gates failed before the roll, and do not count. The first: "),
+        1 => "1 check was failing already, so it cannot stop this roll: ".to_owned(),
+        count => format!(
+            "{count} checks were failing already, so they cannot stop this roll. The first: "
+        ),
     };
     Some(Text::from(words).join(first))
 }
@@ -185,6 +199,7 @@ pub fn describe(event: &RollEvent) -> Option<(&NodeName, String)> {
     let text = match event {
         RollEvent::Begun { act, .. } => format!("{} …", doing(*act)),
         RollEvent::Done { act, .. } => describe_done(*act).to_owned(),
+        RollEvent::Failed { what, message, .. } if what == NotYet::STEP => waits(message),
         RollEvent::Failed {
             act, what, message, ..
         } => format!("{}: {what}: {message}", failed(*act)),
@@ -200,7 +215,7 @@ pub fn describe(event: &RollEvent) -> Option<(&NodeName, String)> {
         RollEvent::Prechecked { failing, .. } => {
             let first = failing.first()?;
             let words = format!(
-                "{} failed before the roll and does not count: {}",
+                "{} was failing already, so it cannot stop this roll: {}",
                 first.gate, first.seen
             );
             return Some((&first.node, words));

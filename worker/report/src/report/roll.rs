@@ -10,7 +10,8 @@ use windlass_model::codes::nodes::FENCED;
 use windlass_model::ids::{NodeName, short_commit};
 
 use super::failure::{
-    explained_action, explanation, failed, gate_name, http_answer, rolled_back, waiting,
+    explained_action, explanation, failed, gate_name, http_answer, job_remains, rolled_back,
+    waiting,
 };
 use super::log_excerpt::{about_site, around, excerpt, without_reload};
 use super::message::{Level, Message, Step, Text};
@@ -67,6 +68,7 @@ pub fn message(outcome: &Outcome, of: &RollSubject<'_>) -> Message {
                     .words("."),
                 false => held_before(kept, deferred, of.release()),
             });
+            message.about.extend(job_remains(failure));
             message.steps.extend(cause_in_log(failure));
             message.steps.extend(explained(failure));
             message.steps.extend(acceptance(outcome, of));

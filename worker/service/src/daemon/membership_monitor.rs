@@ -307,15 +307,12 @@ impl Listener for Log<'_> {
         });
     }
 
-    fn failed(&self, component: &ComponentName, step: &str, why: &str) {
-        let why = short(why);
-        tracing::warn!(cluster = %self.0.reconciler.cluster, %component, step, why, "a step failed, and is retried later");
+    fn failed(&self, component: &ComponentName, words: &str) {
+        let why = short(words);
+        tracing::warn!(cluster = %self.0.reconciler.cluster, %component, why, "a step failed, and is retried later");
         self.0.change_progress(|progress| {
             progress.is_retrying = true;
-            progress.add_line(
-                format!("{component}: not done: {step}: {why}"),
-                Timestamp::now(),
-            );
+            progress.add_line(format!("{component}: {why}"), Timestamp::now());
         });
     }
 }

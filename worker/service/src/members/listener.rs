@@ -7,7 +7,8 @@ use windlass_model::ids::ComponentName;
 pub trait Listener: Sync {
     fn begins(&self, component: &ComponentName, step: &str);
     fn done(&self, component: &ComponentName, step: &str);
-    fn failed(&self, component: &ComponentName, step: &str, why: &str);
+    /// `words` name the step and the reason.
+    fn failed(&self, component: &ComponentName, words: &str);
 }
 
 /// A worker, whose rolls wait for the steps.

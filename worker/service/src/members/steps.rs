@@ -196,10 +196,7 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
         no_roll: NoRoll<'_>,
     ) -> Result<Option<BTreeSet<Digest>>, NotDone> {
         let component = check.component;
-        let (words, founded) = (
-            kind.words(node),
-            check.standing(true, &[]).founded.is_some(),
-        );
+        let founded = check.standing(true, &[]).founded.is_some();
         let mut deferred = check.deferred_after(node, kind, inherited);
         let ran = match &mut deferred {
             Some(deferred) => probing::run_deferred(self.probes, deferred).await,
@@ -223,7 +220,8 @@ impl<'a, N: NodeWriter, P: Prober> StepRunner<'a, N, P> {
             }
             Err(NotDone::Failed(error)) => {
                 let why = error.to_string();
-                self.listener.failed(component, &words, &why);
+                self.listener
+                    .failed(component, &report::members::not_done(node, kind, error));
                 if let Some(script) = check.note_failure(kind, &why) {
                     // Only `windlass status` misses it.
                     drop(self.probes.nodes.run(node, &script, MARK_SECONDS).await);

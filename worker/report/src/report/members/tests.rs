@@ -327,3 +327,25 @@ fn links_count_only_in_the_members_mesh_and_to_those_that_are_in() {
     assert_eq!(links([out, "in id=x", out]), ["mesh to b"]);
     assert_eq!(links([out; 3]), [""; 0]);
 }
+
+#[test]
+fn a_step_that_is_not_done_says_why_first() {
+    use windlass_engine::members::policy::StepError::{Failed, NotYet};
+    for (error, wanted) in [
+        (
+            NotYet("pull images: not yet: shop:2 is missing".to_owned()),
+            "a has to wait: shop:2 is missing (pull images)",
+        ),
+        (
+            Failed("replace containers: shop 2 crashed on a; cause: KeyError".to_owned()),
+            "shop 2 crashed on a: KeyError",
+        ),
+        (
+            Failed("reload: exit status 1".to_owned()),
+            "a could not finish its setup: reload: exit status 1",
+        ),
+    ] {
+        let kind = windlass_engine::members::StepKind::Apply;
+        assert_eq!(super::not_done(&node("a"), &kind, &error), wanted);
+    }
+}

@@ -192,7 +192,7 @@ impl FollowProblem {
             ),
             Self::Release(failure) => of_failure(failure),
             Self::ComposeChanged => (
-                "A declaration or the Compose file in the repository of {} has changed, and waits for `windlass app sync`.",
+                "The Procfile, fly.toml, app.json or Compose file in the repository of {} has changed, and waits for `windlass app sync`.",
                 Step::new("Only the image was released. Review the difference and take it over:")
                     .command(format!("windlass app sync {stack}")),
             ),

@@ -148,7 +148,7 @@ impl Listener for World {
         shown.push(format!("{component} is done"));
     }
 
-    fn failed(&self, component: &ComponentName, _: &str, why: &str) {
+    fn failed(&self, component: &ComponentName, why: &str) {
         if self.deferred.is_some() {
             let shown = &mut self.recorded.lock().shown;
             shown.push(format!("{component} has failed: {why}"));

@@ -91,7 +91,7 @@ pub fn run(session: &Checkout, args: &AppRelease) -> Result<()> {
 
 fn sync_step(args: &AppRelease) -> Step {
     let command = format!("windlass app sync {} {}", args.name, quoted(&args.version));
-    Step::new("Its Compose file or declarations have changed. Review and take over the changes:")
+    Step::new("Its Procfile, fly.toml, app.json or Compose file has changed. Review and take over the changes:")
         .command(command)
 }
 
