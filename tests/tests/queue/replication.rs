@@ -25,6 +25,7 @@ fn report(commit: &str) -> Report {
         bundle: None,
         reviewed: None,
         trigger: "push".to_owned(),
+        by: None,
         started: Timestamp::now(),
         ended: Timestamp::now(),
         outcome: Outcome::Unchanged { skipped: vec![] },

@@ -73,6 +73,7 @@ pub(super) async fn store_report(
         bundle: of.bundle,
         reviewed: of.reviewed,
         trigger: of.trigger.to_owned(),
+        by: None,
         started: of.started,
         ended: Timestamp::now(),
         outcome,

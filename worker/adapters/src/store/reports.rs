@@ -37,6 +37,9 @@ pub struct Report {
     pub reviewed: Option<Digest>,
     /// What woke the worker: "push", "poll", "sweep" …
     pub trigger: String,
+    /// Who asked for a rollback in the web UI, or the setting that did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
     #[schemars(with = "String")]
     pub started: Timestamp,
     #[schemars(with = "String")]

@@ -56,6 +56,7 @@ fn report(commit: &str) -> Report {
         bundle: None,
         reviewed: None,
         trigger: "push".to_owned(),
+        by: None,
         started: Timestamp::UNIX_EPOCH,
         ended: Timestamp::UNIX_EPOCH,
         outcome: Outcome::Unchanged { skipped: vec![] },

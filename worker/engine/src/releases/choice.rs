@@ -44,6 +44,11 @@ pub struct RollChoice {
 }
 
 impl RollChoice {
+    /// The changes of applications that it rolls, and those that it leaves out.
+    pub fn changes(&self) -> (&[AppChange], &[AppChange]) {
+        (&self.tried, &self.left_out)
+    }
+
     fn whole(head: &str, tried: Vec<AppChange>) -> Self {
         Self {
             files: RolledFiles::whole(head),

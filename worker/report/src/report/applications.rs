@@ -73,6 +73,11 @@ impl ApplicationState {
         }
     }
 
+    /// A node that has none of the application's containers is healthy too, and has no version.
+    pub fn is_running(&self) -> bool {
+        self.health == ApplicationHealth::Healthy && self.version.as_deref() != Some("-")
+    }
+
     /// "1.4.2 healthy".
     pub fn words(&self) -> String {
         let health = match self.health {

@@ -42,6 +42,7 @@ pub(super) async fn overtake<N: NodeWriter>(
         subject: String::new(),
         bundle: None,
         reviewed: None,
+        by: None,
         outcome,
     };
     let now = Timestamp::now();

@@ -108,6 +108,7 @@ impl Reports<'_> {
             bundle: ended.bundle,
             reviewed: ended.reviewed,
             trigger: trigger.to_owned(),
+            by: ended.by,
             started,
             ended: Timestamp::now(),
             outcome: ended.outcome,

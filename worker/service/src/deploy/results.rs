@@ -56,6 +56,8 @@ pub(super) struct ReportDraft {
     pub(super) bundle: Option<Digest>,
     /// The digest of what a review can show of the bundle.
     pub(super) reviewed: Option<Digest>,
+    /// Who asked for a rollback.
+    pub(super) by: Option<String>,
     pub(super) outcome: Outcome,
 }
 
@@ -69,6 +71,7 @@ impl ReportDraft {
             subject: plan.subject.clone(),
             bundle: Some(plan.bundle),
             reviewed: plan.reviewed,
+            by: None,
             outcome,
         }
     }
@@ -82,6 +85,7 @@ impl ReportDraft {
             subject,
             bundle: None,
             reviewed: None,
+            by: None,
             outcome: Outcome::Refused { findings },
         }
     }

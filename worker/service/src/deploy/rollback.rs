@@ -83,6 +83,7 @@ impl<F: Fleet> Rollback<'_, F> {
             subject: request.subject.clone(),
             bundle: None,
             reviewed: None,
+            by: Some(request.by.clone()),
             outcome: self.take_back(request, &shown).await?,
         };
         let report = self.reports.remember(ended, (ROLLBACK, true), started);

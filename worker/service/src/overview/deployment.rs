@@ -4,7 +4,7 @@ use windlass_report::health::{NotServing, TrackedAlert};
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::refusal::hinted;
 
-use super::known::KnownCluster;
+use super::known::{KnownCluster, is_renewal};
 use crate::roll::progress::AwaitedCertificate;
 
 const MOST_NAMES: usize = 4;
@@ -105,7 +105,12 @@ pub(crate) fn in_progress(known: &KnownCluster) -> Option<Message> {
 /// The commit, with the applications that it changes: "de38de0 (release of shop)".
 pub(super) fn release_of(known: &KnownCluster, commit: &str) -> Text {
     let (named, names) = &known.observation.progress.applications;
-    if named != commit || names.is_empty() {
+    // A certificate is rolled with the commit that the nodes run already.
+    let is_repeated = match &known.rolling {
+        Some(_) => known.record.rolled.as_deref() == Some(commit),
+        None => (known.latest.iter()).any(|it| it.commit == commit && is_renewal(it)),
+    };
+    if named != commit || names.is_empty() || is_repeated {
         return Text::commit(commit, "");
     }
     let text = Text::commit(commit, "").words(" (release of ");

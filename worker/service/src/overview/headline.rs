@@ -240,7 +240,7 @@ fn at_rest(known: &KnownCluster) -> (StateMark, Message) {
     let plain = |mark, headline: Text| (mark, Message::new(Level::Fine, headline));
     if let Some(report) = known.taken_back() {
         let mut message = known.told(report, &report.outcome);
-        message.steps = std::mem::take(&mut message.options);
+        message.steps.append(&mut message.options);
         return (StateMark::Wait, message);
     }
     if let Some(report) = known.latest.as_ref().filter(|it| it.awaits_first_push())

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp, ZonedDateTime};
+use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::StoreError;
 use windlass_adapters::store::clusters::ClusterRecord;
-use windlass_adapters::store::latest_roll::ROLLBACK;
+use windlass_adapters::store::latest_roll::{LatestRoll, ROLLBACK};
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::Outcome;
 use windlass_engine::releases::{AppChange, LeftOutReason};
@@ -122,6 +123,12 @@ impl KnownCluster {
         latest.filter(|own| matches!(own.outcome, Outcome::TakenBack { .. }))
     }
 
+    /// Whether the last health check may still show the release that a rollback has removed.
+    pub(crate) fn has_unchecked_rollback(&self) -> bool {
+        self.observation.rollback.is_some()
+            || (self.taken_back().is_some() && self.fresh_nodes().is_none())
+    }
+
     /// A roll or a rollback is under way at this worker.
     pub(crate) fn is_busy(&self) -> bool {
         self.rolling.is_some() || self.observation.rollback.is_some()
@@ -213,5 +220,28 @@ pub(crate) fn rollback_message(report: &Report, outcome: &Outcome) -> Message {
         typed: "windlass rollback".to_owned(),
         ..TakenCommit::default()
     };
-    taken.message(outcome)
+    let mut message = taken.message(outcome);
+    let by = report.by.iter();
+    message
+        .about
+        .extend(by.map(|by| Text::fill("The rollback was requested by {}.", [by])));
+    // Only a finished rollback offers to roll the commit again, which is not the first thing to do.
+    if matches!(outcome, Outcome::TakenBack { .. }) && !message.options.is_empty() {
+        let words = " is still on the branch. Push a fix or a revert.";
+        message = message.step(Text::commit(&report.commit, "").words(words));
+    }
+    message
+}
+
+/// Whether a renewed certificate has caused the roll.
+pub(crate) fn is_renewal(report: &Report) -> bool {
+    report.trigger == EventKind::Certificate.word()
+}
+
+/// Such a roll brought no commit, and its rollback would only restore an older certificate.
+pub(crate) fn has_only_renewed(latest: &LatestRoll) -> bool {
+    let LatestRoll { report, before, .. } = latest;
+    is_renewal(report)
+        && matches!(report.outcome, Outcome::RolledOut { .. })
+        && before.as_ref().is_some_and(|it| it.commit == report.commit)
 }

@@ -151,6 +151,7 @@ fn refused(mut known: KnownCluster, code: Code, trigger: &str) -> KnownCluster {
         bundle: None,
         reviewed: None,
         trigger: trigger.to_owned(),
+        by: None,
         started: Timestamp::UNIX_EPOCH,
         ended: Timestamp::UNIX_EPOCH,
         outcome: Outcome::Refused { findings },
@@ -327,6 +328,36 @@ fn the_headline_names_the_application_that_is_being_released() {
             .plain(),
         "ccccccc (release of shop) is being checked before its roll."
     );
+}
+
+#[test]
+fn a_renewed_certificate_is_no_release() {
+    for (trigger, is_release) in [("push", true), ("certificate", false)] {
+        let mut known = refused(known(&[]), plan::FROZEN, trigger);
+        let commit = known.latest.as_ref().unwrap().commit.clone();
+        let progress = Arc::make_mut(&mut known.observation.progress);
+        progress.applications = (commit.clone(), vec!["shop".to_owned()]);
+        let name = super::deployment::release_of(&known, &commit).plain();
+        assert_eq!(name.contains("release of shop"), is_release, "{name}");
+    }
+}
+
+#[test]
+fn an_application_of_unknown_health_is_not_said_to_run() {
+    use windlass_report::report::applications::{ApplicationState, ApplicationTable};
+
+    for (state, wanted) in [
+        (ApplicationState::of_probe(Some(0), "1"), "hc runs a."),
+        (
+            ApplicationState::UNKNOWN,
+            "hc is not known to be running. Its release is a.",
+        ),
+    ] {
+        let mut table = ApplicationTable::default();
+        table.add("hc", &vps1(), state);
+        let line = super::short_status::release_line(&table, "hc", &"a".into());
+        assert_eq!(line.plain(), wanted);
+    }
 }
 
 #[test]

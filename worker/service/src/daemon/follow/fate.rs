@@ -37,6 +37,10 @@ pub(in crate::daemon) fn by_nodes<'a>(
     match (state.left_out_with(commit), reported) {
         (None, CommitFate::Failed(_)) if runs && commit != head => CommitFate::OnNodes,
         (None, reported) if !is_dividing || commit != head => reported,
+        // The push's other applications have their rolls before its report ends.
+        (Some(_), _) if is_dividing && commit == head => {
+            obstacle.map_or(CommitFate::Pending, CommitFate::Failed)
+        }
         (Some(change), reported) if !change.is_untried() => match reported {
             CommitFate::Failed(report) if commit == head => CommitFate::Failed(report),
             _ => report_of(change, reports).map_or(CommitFate::LeftOut(change), CommitFate::Failed),
@@ -129,6 +133,7 @@ mod tests {
             bundle: (word != "invalid").then(|| Digest::of(b"")),
             reviewed: None,
             trigger: "push".to_owned(),
+            by: None,
             started: Timestamp::UNIX_EPOCH,
             ended: Timestamp::UNIX_EPOCH,
             outcome: match word {
@@ -228,6 +233,25 @@ mod tests {
             let reported = of_commit("b", head, head != "b", &history);
             let found = word(by_nodes(reported, ("b", head), (&state, runs), &history));
             assert_eq!(found, expected, "at {head} after {reports}");
+        }
+    }
+
+    #[test]
+    fn a_push_is_followed_until_each_of_its_applications_has_had_a_roll() {
+        let history = [report("b:failed")];
+        let change = |commit: &str, reason| AppChange {
+            commits: vec![commit.to_owned()],
+            reason,
+            ..AppChange::default()
+        };
+        for (other, expected) in [(Untried, "pending"), (Failed, "b:failed")] {
+            let state = ReleaseState {
+                left_out: vec![change("a", other), change("b", Failed)],
+                ..ReleaseState::default()
+            };
+            let reported = of_commit("b", "b", false, &history);
+            let found = by_nodes(reported, ("b", "b"), (&state, false), &history);
+            assert_eq!(word(found), expected);
         }
     }
 }

@@ -3,6 +3,7 @@
 
 pub mod application;
 mod application_ending;
+pub(crate) mod application_lines;
 mod ending;
 pub(super) mod fate;
 mod node_lines;

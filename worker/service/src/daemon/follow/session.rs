@@ -11,9 +11,10 @@ use windlass_adapters::git::GitError;
 use windlass_adapters::git::mirror::BranchMove;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::releases::{BranchHistory as _, ReleaseState};
-use windlass_report::report::message::Message;
+use windlass_report::report::message::{Message, Step};
 use windlass_report::report::terminal::Layout;
 
+use super::application_lines::PushedApplications;
 use super::ending;
 use super::fate::{self, CommitFate};
 use crate::daemon::deploy_handler::DeployHandler;
@@ -77,8 +78,41 @@ impl Follower<'_> {
         layout: Layout,
     ) -> Result<()> {
         let _counted = self.deployer.followers.subscribe();
-        let (message, verdict) = self.follow(commit).await?;
+        let (mut message, verdict) = self.follow(commit.clone()).await?;
+        match Box::pin(self.application_lines(commit, verdict)).await {
+            Ok(lines) if lines.is_empty() => {}
+            Ok(lines) => message = message.option(Step::new("Applications:").evidence(lines)),
+            Err(error) => tracing::warn!(%error, "cannot read the applications' releases"),
+        }
         self.send(&FollowUpdate::End(layout.message(&message), verdict))
+            .await
+    }
+
+    async fn application_lines(
+        &self,
+        commit: Option<String>,
+        verdict: StatusVerdict,
+    ) -> Result<Vec<String>> {
+        let reconciler = &self.deployer.reconciler;
+        let known = KnownCluster::read(self.api, &reconciler.cluster).await?;
+        let (source, seen) = (&reconciler.pipeline.source, known.record.seen.as_ref());
+        let commit = commit.as_ref().or(seen);
+        let Some((commit, head)) = commit.zip(source.last_fetched().await) else {
+            return Ok(Vec::new());
+        };
+        if !self.contains(&head, commit).await {
+            return Ok(Vec::new());
+        }
+        let applications = PushedApplications {
+            store: &reconciler.store,
+            source,
+            cluster: &reconciler.cluster,
+            health: known
+                .fresh_nodes()
+                .map(|_| &*known.observation.applications),
+        };
+        applications
+            .lines(commit, verdict != StatusVerdict::Fine)
             .await
     }
 

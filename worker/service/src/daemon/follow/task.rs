@@ -7,7 +7,6 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use windlass_adapters::queue::EventKind;
 use windlass_engine::outcome::Outcome;
-use windlass_engine::releases::{BranchHistory as _, stack_of};
 use windlass_model::acme::{DueReason, served};
 use windlass_report::health::DeployScope;
 
@@ -114,19 +113,9 @@ impl ProgressTask {
         };
         let earlier = known.latest.iter().map(|report| &report.commit);
         let base = earlier.chain(&known.record.rolled).find(|it| *it != commit);
-        let (base, commit) = (base.cloned(), commit.clone());
         let source = &self.deployer.reconciler.pipeline.source;
-        let found = source.with_history(move |history| {
-            let areas = base.and_then(|base| history.changed(&base, &commit));
-            let (areas, mut stacks) = (areas.unwrap_or_default(), history.stacks(&commit));
-            stacks.retain(|name| {
-                areas
-                    .iter()
-                    .any(|area| stack_of(area) == Some(name.as_str()))
-            });
-            (commit, Vec::from_iter(stacks))
-        });
-        let found = found.await?;
+        let names = changed_applications(source, base.unwrap_or(commit), commit).await?;
+        let found = (commit.clone(), Vec::from_iter(names));
         self.change(|progress| progress.applications = found);
         Ok(())
     }

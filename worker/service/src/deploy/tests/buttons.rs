@@ -55,6 +55,13 @@ async fn what_was_taken_back_stays_back_until_a_retry() {
     let taken = report(&world, &event).await;
     let outcome = json!({ "outcome": "taken-back", "nodes": ["two", "one"] });
     assert_eq!(json!(taken.outcome), outcome);
+    let told = crate::overview::known::rollback_message(&taken, &taken.outcome);
+    assert_eq!(
+        told.about[0].plain(),
+        "The rollback was requested by alice."
+    );
+    let advice = told.steps[0].text.plain();
+    assert!(advice.ends_with("Push a fix or a revert."), "{advice}");
     assert_eq!(holds(&world), [good.commit.as_str(); 2]);
     let rolled = store.cluster(cluster).await.unwrap().rolled;
     assert_eq!(rolled.as_ref(), Some(&good.commit));

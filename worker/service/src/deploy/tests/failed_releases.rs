@@ -2,11 +2,16 @@
 
 use serde_json::json;
 use windlass_adapters::queue::{Event, EventKind};
+use windlass_engine::releases::RollCause;
 
 use super::fake_nodes::Memory;
 use super::fixture::DeployFixture;
+use crate::app_history;
+use crate::daemon::follow::application_lines::PushedApplications;
 use crate::deploy::reconciler::Reconciler;
-use crate::web::application_releases;
+use crate::deploy::releases::UpcomingRoll;
+use crate::overview::known::has_only_renewed;
+use crate::web::release_builds;
 
 const STACKS: &str = "\
 name: stacks
@@ -236,19 +241,20 @@ async fn a_release_that_another_roll_has_made_live_stays() {
     assert_eq!(state(&world).await, "slow good2");
 }
 
+/// What the web UI lists, the newest first: each fate, with the services whose builds are linked.
 async fn releases(world: &DeployFixture, stack: &str) -> Vec<String> {
-    let reports = world.deploy.store.reports(None, 100).await.unwrap();
-    let stack = stack.parse().unwrap();
-    let found = application_releases::recent(&world.deploy.pipeline.source, &reports, &stack)
-        .await
-        .unwrap();
-    let rows = found.into_iter().map(|(report, code)| {
-        let mut words = vec![report.outcome.word().to_owned()];
-        words.extend(code.commit.map(|text| text.plain()));
-        words.extend(code.builds.into_values().flatten());
-        words.join(" ")
-    });
-    rows.collect()
+    let (store, source) = (&world.deploy.store, &world.deploy.pipeline.source);
+    let history = app_history::of_worker(store, source, &world.deploy.cluster, stack);
+    let mut rows = Vec::new();
+    for release in history.await.unwrap().releases.into_iter().rev() {
+        let report = store.report(release.roll.unwrap().report).await;
+        let report = report.unwrap().unwrap();
+        let builds = release_builds::of_report(source, &report, stack).await;
+        let mut words = vec![format!("{:?}", release.fate)];
+        words.extend(builds.unwrap().into_values().flatten());
+        rows.push(words.join(" "));
+    }
+    rows
 }
 
 #[tokio::test]
@@ -257,25 +263,107 @@ async fn each_release_is_listed_once_with_its_own_outcome() {
     assert_eq!(push(&world, "shop:slow").await, "rolled back");
     assert_eq!(outcome(&world, EventKind::Certificate).await, "unchanged");
     assert_eq!(push(&world, "wiki:good2").await, "rolled out");
-    assert_eq!(
-        releases(&world, "shop").await,
-        ["rolled back", "rolled out"]
-    );
-    assert_eq!(releases(&world, "wiki").await, ["rolled out"; 2]);
+    assert_eq!(releases(&world, "shop").await, ["Failed", "RolledOut"]);
+    assert_eq!(releases(&world, "wiki").await, ["RolledOut"; 2]);
     world.fleet.finish_starting();
     assert_eq!(outcome(&world, EventKind::Asked).await, "rolled out");
-    assert_eq!(releases(&world, "shop").await, ["rolled out"; 2]);
+    let listed = releases(&world, "shop").await;
+    assert_eq!(listed, ["RolledOut", "Failed", "RolledOut"]);
     assert!(releases(&world, "blog").await.is_empty());
+}
 
+async fn press_rollback(world: &DeployFixture) {
+    let latest = world.deploy.store.reports(None, 1).await.unwrap().remove(0);
+    let event = super::buttons::rollback(world, &latest, None);
+    assert_eq!(outcomes(&[&world.deploy], event).await, "taken back");
+}
+
+#[tokio::test]
+async fn a_release_keeps_its_build_log_after_a_rollback() {
+    let world = two_applications().await;
+    let compose = "services:
+  web: { image: 'shop:good1' }
+  worker: { build: { dockerfile_inline: FROM scratch } }
+";
     world.write(
-        "stacks/blog/compose.yaml",
-        "x-source: { commit: abcdef012345, subject: Add tags }
-services: { web: { build: { dockerfile_inline: FROM scratch } } }
-",
+        "components/stacks/component.yaml",
+        &STACKS.replace("command: '{{ stack.value.version }}'", "command: good"),
     );
-    let outcome = push(&world, "").await;
-    assert_eq!(
-        releases(&world, "blog").await,
-        [format!("{outcome} abcdef0 \"Add tags\" web")]
+    world.write("stacks/shop/compose.yaml", compose);
+    assert_eq!(push(&world, "").await, "rolled out");
+    press_rollback(&world).await;
+    let listed = releases(&world, "shop").await;
+    assert_eq!(listed, ["Restored", "Undone worker", "RolledOut"]);
+}
+
+#[tokio::test]
+async fn a_retry_is_announced_with_the_release_that_it_rolls() {
+    let world = two_applications().await;
+    let undone = commit(&world, "shop:good2");
+    assert_eq!(outcome(&world, EventKind::Moved).await, "rolled out");
+    press_rollback(&world).await;
+    // Its report names the commit that runs.
+    assert_eq!(outcome(&world, EventKind::Certificate).await, "unchanged");
+    let source = &world.deploy.pipeline.source;
+    let upcoming = async |cause| {
+        let roll = UpcomingRoll::of(source, Vec::new(), cause).await;
+        roll.unwrap().unwrap()
+    };
+    let retry = upcoming(RollCause::Retry).await;
+    assert_eq!(retry.commit, undone);
+    assert_eq!(retry.subject(&undone), "Release shop:good2");
+    assert!(upcoming(RollCause::Push).await.is_upkeep);
+
+    assert_eq!(push(&world, "wiki:good2").await, "rolled out");
+    assert_eq!(upcoming(RollCause::Retry).await.commit, undone);
+    assert_eq!(outcome(&world, EventKind::Asked).await, "rolled out");
+    assert_eq!(state(&world).await, "good2 good2");
+}
+
+#[tokio::test]
+async fn a_roll_for_a_certificate_alone_is_not_offered_for_a_rollback() {
+    let world = two_applications().await;
+    let (store, cluster) = (&world.deploy.store, &world.deploy.cluster);
+    let is_renewal = async || has_only_renewed(&store.latest_roll(cluster).await.unwrap().unwrap());
+    assert_eq!(push(&world, "shop:good2").await, "rolled out");
+    assert!(!is_renewal().await);
+    let mut report = store.reports(None, 1).await.unwrap().remove(0);
+    (report.roll, report.trigger) = (None, EventKind::Certificate.word().to_owned());
+    store.add_report(report).await.unwrap();
+    assert!(is_renewal().await);
+}
+
+#[tokio::test]
+async fn a_push_of_several_applications_ends_with_a_line_for_each() {
+    let world = two_applications().await;
+    let applications = PushedApplications {
+        store: &world.deploy.store,
+        source: &world.deploy.pipeline.source,
+        cluster: &world.deploy.cluster,
+        health: None,
+    };
+    commit(&world, "shop:bad2");
+    let head = commit(&world, "wiki:good2");
+    outcome(&world, EventKind::Moved).await;
+    let lines = applications.lines(&head, false).await.unwrap();
+    assert!(
+        lines[0].starts_with("shop: bad2 is not live: "),
+        "{lines:?}"
     );
+    assert!(lines[0].ends_with(" It stays at good1."), "{lines:?}");
+    assert_eq!(lines[1..], ["wiki: good2 is rolled out."]);
+
+    let head = commit(&world, "wiki:good3");
+    outcome(&world, EventKind::Moved).await;
+    assert!(applications.lines(&head, false).await.unwrap().is_empty());
+
+    let head = commit(&world, "wiki:bad4");
+    outcome(&world, EventKind::Moved).await;
+    let lines = applications.lines(&head, true).await.unwrap();
+    let starts = Vec::from_iter(
+        lines
+            .iter()
+            .filter_map(|line| line.split(" is not live").next()),
+    );
+    assert_eq!(starts, ["shop: bad2", "wiki: bad4"]);
 }

@@ -34,6 +34,7 @@ impl PullRequestFixture {
         let report = Report {
             roll: Some(roll.to_owned()),
             trigger: kind.word().to_owned(),
+            by: None,
             ..self.report("merge", Digest::of(b"reviewed"), outcome)
         };
         self.requests.store.add_report(report).await.unwrap();

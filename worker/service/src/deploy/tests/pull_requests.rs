@@ -152,6 +152,7 @@ impl PullRequestFixture {
             bundle: None,
             reviewed: Some(reviewed),
             trigger: "push".to_owned(),
+            by: None,
             started: Timestamp::now(),
             ended: Timestamp::now(),
             outcome,

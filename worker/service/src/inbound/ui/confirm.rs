@@ -18,6 +18,7 @@ use super::deed::Consent;
 use super::origin::FormReader;
 use super::proposal::{Button, ButtonTarget, Proposal};
 use super::sign_in;
+use crate::web::ui::CommitSources;
 use crate::web::ui::html::sentence;
 use crate::web::ui::layout::{Frame, HEADERS, Template, Visitor, failed, respond};
 use crate::worker_state::Api;
@@ -61,25 +62,27 @@ pub(super) fn router(api: Arc<Api>) -> Router {
 async fn ask(
     State(buttons): Shared,
     Extension(visitor): Extension<Visitor>,
+    Extension(sources): Extension<CommitSources>,
     Path(address): Address,
     Query(target): Query<ButtonTarget>,
     uri: Uri,
 ) -> Result<Response, Response> {
     let pressed = Pressed::new(&buttons.api, visitor, address, &uri)?;
-    let proposal = pressed.proposal(&buttons.api, &target).await?;
+    let proposal = pressed.proposal((&buttons.api, &sources), &target).await?;
     Ok(pressed.form(StatusCode::OK, &proposal, ""))
 }
 
 async fn act(
     State(buttons): Shared,
     Extension(visitor): Extension<Visitor>,
+    Extension(sources): Extension<CommitSources>,
     Path(address): Address,
     Query(target): Query<ButtonTarget>,
     request: Request,
 ) -> Result<Response, Response> {
     let pressed = Pressed::new(&buttons.api, visitor, address, request.uri())?;
     let form: ConfirmForm = buttons.forms.read(request).await?;
-    let proposal = pressed.proposal(&buttons.api, &target).await?;
+    let proposal = pressed.proposal((&buttons.api, &sources), &target).await?;
     let id = Uuid::try_parse(&form.id).ok();
     let Some(id) = id.filter(|_| form.shown == digest(&proposal)) else {
         let words = "Nothing was done, because the situation has changed. Review it again.";
@@ -131,8 +134,12 @@ impl Pressed {
         })
     }
 
-    async fn proposal(&self, api: &Api, target: &ButtonTarget) -> Result<Proposal, Response> {
-        let offer = self.button.offer(api, &self.cluster, target).await;
+    async fn proposal(
+        &self,
+        worker: (&Api, &CommitSources),
+        target: &ButtonTarget,
+    ) -> Result<Proposal, Response> {
+        let offer = self.button.offer(worker, &self.cluster, target).await;
         let offer = offer.map_err(|error| failed(&error))?;
         offer.map_err(|why| self.notice(StatusCode::CONFLICT, "There is nothing to do", &why))
     }

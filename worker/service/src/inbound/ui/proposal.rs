@@ -3,22 +3,25 @@
 
 use serde::Deserialize;
 use windlass_adapters::queue::{EventQueue as _, QueueEntry, RollbackRequest};
-use windlass_adapters::store::latest_roll::{LatestRoll, ROLLBACK};
-use windlass_adapters::store::reports::Report;
+use windlass_adapters::store::latest_roll::LatestRoll;
 use windlass_engine::observed::Observed;
 use windlass_engine::outcome::Outcome;
+use windlass_engine::releases::{AppChange, RollCause};
 use windlass_model::ids::{ClusterName, NodeName};
 use windlass_model::model::names::Label;
 use windlass_report::report::message::Text;
 use windlass_report::report::rollback::TakenCommit;
 
 use super::deed::Deed;
+use crate::deploy::releases::{UpcomingRoll, changed_applications};
+use crate::overview::known::has_only_renewed;
+use crate::web::ui::CommitSources;
 use crate::worker_state::Api;
 
 /// As many as the API lists.
 const MOST_DEAD: u32 = 1000;
-/// More reports of rollbacks than follow one another.
-const LOOK_BACK: u32 = 50;
+const MOST_NAMES: usize = 5;
+const ONLY_RENEWED: &str = "The latest roll only renewed a certificate. To undo a release, run `windlass app rollback`, or push a revert.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -79,13 +82,13 @@ impl Button {
 
     pub(super) async fn offer(
         self,
-        api: &Api,
+        (api, sources): (&Api, &CommitSources),
         cluster: &ClusterName,
         target: &ButtonTarget,
     ) -> anyhow::Result<ButtonOffer> {
         Ok(match self {
             Self::Look => Ok(look(cluster)),
-            Self::Retry => retry(api, cluster).await?,
+            Self::Retry => retry(api, sources, cluster).await?,
             Self::Renew => renew(api, cluster, target.certificate.as_ref()),
             Self::Replay | Self::Forget => {
                 let mut dead = api.queue.dead_letters(MOST_DEAD).await?.into_iter();
@@ -98,17 +101,19 @@ impl Button {
                 Err("A roll is in progress. It can be rolled back when it has ended.".into())
             }
             Self::RollBack => match api.store.latest_roll(cluster).await? {
+                Some(latest) if has_only_renewed(&latest) => Err(ONLY_RENEWED.into()),
                 Some(latest) => {
+                    let is_release = is_release(sources, &latest).await?;
                     let observation = api.live.observations().get(cluster).nodes;
                     let observed = observation.as_ref().map(|it| &it.facts.observed);
                     let node = target.node.as_ref();
                     let obstacle = observed.and_then(|it| overlaid(&latest, it, node));
-                    obstacle.map_or_else(|| roll_back(latest, node), Err)
+                    obstacle.map_or_else(|| roll_back(latest, node, is_release), Err)
                 }
                 None => Err("This worker knows of no roll to roll back.".into()),
             },
             Self::Hold => hold(api, cluster).await?,
-            Self::Release => release(api, cluster).await?,
+            Self::Release => release(api, sources, cluster).await?,
         })
     }
 }
@@ -125,8 +130,12 @@ fn look(cluster: &ClusterName) -> Proposal {
     }
 }
 
-async fn retry(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> {
-    let Some(newest) = newest(api, cluster).await? else {
+async fn retry(
+    api: &Api,
+    sources: &CommitSources,
+    cluster: &ClusterName,
+) -> anyhow::Result<ButtonOffer> {
+    let Some(roll) = upcoming(sources, cluster, RollCause::Retry).await? else {
         return Ok(Err("The worker has not seen a commit yet.".into()));
     };
     let quarantined = api.store.quarantined(cluster).await?;
@@ -138,7 +147,8 @@ async fn retry(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> 
         )
     });
     let mut effects: Vec<Text> = lifted.collect();
-    effects.push("The newest commit of the branch is rolled, with all checks and gates.".into());
+    effects.push(named(&roll, &roll.commit).words(" is rolled, with all checks and gates."));
+    effects.extend(releases(&roll));
     if let Some(hold) = api.store.hold(cluster).await? {
         // The nodes' own memory of a rollback is lifted for one attempt, which the hold uses up.
         let words = "A new commit still waits, because {} holds the branch. A commit that was rolled back must be retried again after the release.";
@@ -147,7 +157,7 @@ async fn retry(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> 
     let times = quarantined.iter().map(|it| (it.bundle, it.times));
     Ok(Ok(Proposal {
         question: Text::from("Retry ")
-            .join(Text::commit(&newest.commit, &newest.subject))
+            .join(named(&roll, &roll.commit))
             .words("?"),
         effects,
         state: format!("{:?}", times.collect::<Vec<_>>()),
@@ -227,7 +237,7 @@ fn overlaid(latest: &LatestRoll, observed: &Observed, only: Option<&NodeName>) -
     Some(Text::fill(&words, [format!("windlass rollback {node}")]))
 }
 
-fn roll_back(latest: LatestRoll, node: Option<&NodeName>) -> ButtonOffer {
+fn roll_back(latest: LatestRoll, node: Option<&NodeName>, is_release: bool) -> ButtonOffer {
     let (report, name) = (latest.report, |it: &str| Text::commit(it, ""));
     let nodes = latest.standing.iter().rev();
     let nodes: Vec<&NodeName> = nodes.filter(|it| node.is_none_or(|n| n == *it)).collect();
@@ -249,7 +259,14 @@ fn roll_back(latest: LatestRoll, node: Option<&NodeName>) -> ButtonOffer {
         }
         _ => "No other node is touched.",
     };
-    let again = " stays on the branch. It is not rolled again until you retry, or until a commit, a secret or a renewed certificate changes something. To be sure, revert it or hold the branch.";
+    let again = match is_release {
+        true => {
+            " stays on the branch. Later rolls leave it out, until you retry or release that application again."
+        }
+        false => {
+            " stays on the branch. It is not rolled again until you retry, or until a commit, a secret or a renewed certificate changes something. To be sure, revert it or hold the branch."
+        }
+    };
     let request = RollbackRequest {
         roll: roll.clone(),
         commit: report.commit.clone(),
@@ -285,29 +302,69 @@ async fn hold(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> {
     }))
 }
 
-async fn release(api: &Api, cluster: &ClusterName) -> anyhow::Result<ButtonOffer> {
+async fn release(
+    api: &Api,
+    sources: &CommitSources,
+    cluster: &ClusterName,
+) -> anyhow::Result<ButtonOffer> {
     let Some(hold) = api.store.hold(cluster).await? else {
         let words = "The branch is not held here. A pull request that is held at the forge is released there, by a comment.";
         return Ok(Err(words.into()));
     };
     let rolled = api.store.cluster(cluster).await?.rolled;
-    let next = match newest(api, cluster).await? {
-        Some(it) if Some(&it.commit) != rolled.as_ref() => Text::commit(&it.commit, &it.subject)
-            .words(" is rolled, unless something else forbids it."),
-        _ => "No commit waits. The next one is rolled as usual.".into(),
-    };
-    let ends = Text::fill("The hold by {} ends: {}", [&hold.by, &hold.reason]);
+    let mut effects = vec![Text::fill(
+        "The hold by {} ends: {}",
+        [&hold.by, &hold.reason],
+    )];
+    match upcoming(sources, cluster, RollCause::Push).await? {
+        Some(roll) if !roll.is_upkeep && Some(&roll.commit) != rolled.as_ref() => {
+            let words = " is rolled, unless something else forbids it.";
+            effects.push(named(&roll, &roll.commit).words(words));
+            effects.extend(releases(&roll));
+        }
+        _ => effects.push("No commit waits. The next one is rolled as usual.".into()),
+    }
     Ok(Ok(Proposal {
         question: Text::fill("Release the branch of {}?", [cluster.as_str()]),
-        effects: vec![ends, next],
+        effects,
         state: hold.since.to_string(),
         deed: Deed::Release,
     }))
 }
 
-/// The latest report that names a commit. `seen` would miss what another worker has fetched.
-async fn newest(api: &Api, cluster: &ClusterName) -> anyhow::Result<Option<Report>> {
-    let recent = api.store.reports(Some(cluster), LOOK_BACK).await?;
-    let latest = recent.into_iter().find(|report| report.trigger != ROLLBACK);
-    Ok(latest.filter(|report| !report.commit.is_empty()))
+async fn upcoming(
+    sources: &CommitSources,
+    cluster: &ClusterName,
+    cause: RollCause,
+) -> anyhow::Result<Option<UpcomingRoll>> {
+    let (source, materials) = sources.of(cluster)?;
+    UpcomingRoll::of(&source, materials.age_identities, cause).await
+}
+
+fn named(roll: &UpcomingRoll, commit: &str) -> Text {
+    Text::commit(commit, roll.subject(commit))
+}
+
+/// A sentence for each change of an application that the roll brings or leaves out.
+fn releases(roll: &UpcomingRoll) -> Vec<Text> {
+    let sentence = |change: &AppChange, words: &str| {
+        let subjects = Text::list(change.subjects(), MOST_NAMES).words(": ");
+        subjects.join(named(roll, change.commit())).words(words)
+    };
+    let tried = roll.tried.iter().map(|it| sentence(it, " is released."));
+    let left_out = roll
+        .left_out
+        .iter()
+        .map(|it| sentence(it, " stays left out."));
+    tried.chain(left_out).collect()
+}
+
+/// Whether the roll has changed an application, so that later rolls leave it out after a rollback.
+async fn is_release(sources: &CommitSources, latest: &LatestRoll) -> anyhow::Result<bool> {
+    let (report, Some(before)) = (&latest.report, &latest.before) else {
+        return Ok(false);
+    };
+    let (source, _) = sources.of(&report.cluster)?;
+    let changed = changed_applications(&source, &before.commit, &report.commit).await?;
+    Ok(!changed.is_empty())
 }

@@ -53,9 +53,14 @@ async fn only_a_certificate_that_the_worker_orders_is_renewed() {
     let (at, id) = (Timestamp::now(), Uuid::new_v4());
     let status = CertificateStatus { at, certificates };
     api.status_cache.put(&cluster, status);
+    let sources = crate::web::ui::CommitSources::default();
     let offer = async |name: &str| {
         let target = serde_json::from_value(json!({ "certificate": name })).unwrap();
-        Button::Renew.offer(&api, &cluster, &target).await.unwrap()
+        let worker = (&api, &sources);
+        Button::Renew
+            .offer(worker, &cluster, &target)
+            .await
+            .unwrap()
     };
     let refused = offer("shop").await.unwrap_err().plain();
     assert!(refused.contains("Replace its file"), "{refused}");

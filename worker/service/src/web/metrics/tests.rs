@@ -25,6 +25,7 @@ fn report(name: &str, millis: i64, outcome: Outcome) -> Report {
         bundle: None,
         reviewed: None,
         trigger: "push".to_owned(),
+        by: None,
         started,
         ended: started + SignedDuration::from_millis(millis),
         outcome,

@@ -69,7 +69,7 @@ impl CommitSources {
             .insert(cluster.clone(), (source, directories));
     }
 
-    pub(super) fn of(&self, cluster: &ClusterName) -> anyhow::Result<(GitSource, Directories)> {
+    pub(crate) fn of(&self, cluster: &ClusterName) -> anyhow::Result<(GitSource, Directories)> {
         let known = self.sources.lock().get(cluster).cloned();
         known.context("the worker is starting")
     }

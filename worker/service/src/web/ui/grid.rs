@@ -75,7 +75,7 @@ pub(super) fn applications(view: &PageView, traffic: &BTreeMap<String, Value>) -
     let Some(health) = &known.observation.health else {
         return Vec::new();
     };
-    let is_stale = health.is_stale(&known.now);
+    let is_stale = health.is_stale(&known.now) || known.has_unchecked_rollback();
     let model = &health.facts.topology.model;
     let mut rows = Vec::from_iter(known.observation.applications.rows());
     rows.sort_by_key(|(_, row)| row.values().map(|state| state.health).min());
@@ -96,7 +96,10 @@ pub(super) fn applications(view: &PageView, traffic: &BTreeMap<String, Value>) -
         let log = application_log::sources(&health.facts, name)
             .next()
             .map(|_| logs::path(view, name));
-        let code = known.observation.code.get(name).map(Text::plain);
+        let code = known.observation.code.get(name);
+        let code = code
+            .filter(|_| !known.has_unchecked_rollback())
+            .map(Text::plain);
         let releases = model.stack(name).map(|_| releases::path(view, name));
         let lines = Vec::from_iter(lines);
         json!({

@@ -15,6 +15,7 @@ use super::layout::{self, Template};
 use super::top::Top;
 use super::view::{PageView, digits};
 use crate::overview::headline::StateMark;
+use crate::overview::known::{has_only_renewed, is_renewal};
 use crate::overview::latest::touched;
 
 static HISTORY: Template = Template::new(include_str!("history.html"));
@@ -44,12 +45,13 @@ pub(super) async fn show(view: PageView) -> Response {
         Ok(reports) => view.shown(reports),
         Err(error) => return layout::failed(&error.into()),
     };
-    let headline = headline(&reports);
-    view.respond(
-        "history",
-        &"History".into(),
-        main(&view, &headline, &reports),
-    )
+    let latest = match view.api.store.latest_roll(&view.known().cluster).await {
+        Ok(latest) => latest,
+        Err(error) => return layout::failed(&error.into()),
+    };
+    let can_go_back = !latest.as_ref().is_some_and(has_only_renewed);
+    let main = main(&view, &headline(&reports), &reports, can_go_back);
+    view.respond("history", &"History".into(), main)
 }
 
 fn headline(reports: &[Report]) -> Text {
@@ -68,7 +70,12 @@ fn headline(reports: &[Report]) -> Text {
     })
 }
 
-fn main(view: &PageView, headline: &Text, reports: &[Report]) -> anyhow::Result<String> {
+fn main(
+    view: &PageView,
+    headline: &Text,
+    reports: &[Report],
+    can_go_back: bool,
+) -> anyhow::Result<String> {
     let (known, search) = (view.known(), &view.search);
     let found = reports.iter().filter(|own| {
         let is_wanted = search.outcome.is_empty() || search.outcome == own.outcome.word();
@@ -101,7 +108,7 @@ fn main(view: &PageView, headline: &Text, reports: &[Report]) -> anyhow::Result<
             json!({ "id": own.id, "name": format!("{} {title}", digits(&own.commit)) })
         });
     let last = reports.iter().find(|own| !touched(&own.outcome).is_empty());
-    let last = last.filter(|own| matches!(own.outcome, Outcome::RolledOut { .. }));
+    let last = last.filter(|own| can_go_back && matches!(own.outcome, Outcome::RolledOut { .. }));
     let mut top = Top::plain(StateMark::Wait, headline).unmarked();
     top.shape = format!("{:?}", known.stored_last);
     if let Some(trace) = &known.rolling {
@@ -127,6 +134,7 @@ fn main(view: &PageView, headline: &Text, reports: &[Report]) -> anyhow::Result<
 fn row(view: &PageView, report: &Report, day: Option<String>) -> Value {
     let known = view.known();
     let title = match known.title(&report.commit, &report.subject) {
+        title if is_renewal(report) => format!("New certificate, with {}", cut(title, LONGEST)),
         "" => "No subject".to_owned(),
         title => cut(title, LONGEST),
     };
@@ -137,7 +145,7 @@ fn row(view: &PageView, report: &Report, day: Option<String>) -> Value {
         "time": view.time(report.started, "%H:%M"),
         "title": title,
         "commit": digits(&report.commit),
-        "author": known.author(&report.commit).map(|own| cut(own, LONGEST / 3)),
+        "author": report.by.as_deref().or_else(|| known.author(&report.commit)).map(|own| cut(own, LONGEST / 3)),
         "reason": cut(&reason(&report.outcome), LONGEST),
         "seconds": seconds,
         "mark": StateMark::of_outcome(&report.outcome).class(),

@@ -126,7 +126,7 @@ fn main(
         (None, 0) if first.mark == StateMark::Warn => {
             top.add("The worker checks again before it raises an alert.")
         }
-        (None, 0) => top.add("Nothing needs attention."),
+        (None, 0) if known.taken_back().is_none() => top.add("Nothing needs attention."),
         (_, 0) => {}
         (_, 1) => top.add("1 open problem below."),
         (_, more) => top.add(&format!("{more} open problems below.")),
@@ -248,6 +248,8 @@ fn nodes(view: &PageView) -> Vec<NodeRow> {
     }
     if let Some(turn) = &known.observation.rollback {
         rows.iter_mut().for_each(|row| row.follow(turn));
+    } else if known.has_unchecked_rollback() {
+        rows.iter_mut().for_each(|row| row.holds.clear());
     }
     let Some(trace) = &known.rolling else {
         return rows;

@@ -5,22 +5,25 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
+use windlass_adapters::git::source::GitSource;
+use windlass_engine::releases::{PastRelease, ReleaseFate};
 use windlass_model::model::names::Label;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::Text;
 
 use super::difference::CommitSources;
-use super::history::MOST_REPORTS;
 use super::html::encoded;
 use super::layout::{self, Frame, Template};
 use super::logs;
 use super::view::{PageView, missing};
+use crate::app_history;
 use crate::overview::headline::StateMark;
-use crate::web::application_releases;
+use crate::web::release_builds;
 
 static RELEASES: Template = Template::new(include_str!("releases.html"));
 /// Parsing commits takes a core, which rolls need too.
 static READING: Mutex<()> = Mutex::const_new(());
+const MOST_RELEASES: usize = 10;
 const MOST_SERVICES: usize = 3;
 
 pub(super) fn path(view: &PageView, application: &str) -> String {
@@ -53,27 +56,57 @@ async fn rows(view: &PageView, sources: &CommitSources) -> anyhow::Result<Vec<Va
     let known = view.known();
     let (source, _) = sources.of(&known.cluster)?;
     let _alone = READING.lock().await;
-    let reports = view
-        .api
-        .store
-        .reports(Some(&known.cluster), MOST_REPORTS)
-        .await?;
-    let releases = application_releases::recent(&source, &reports, &stack).await?;
-    let rows = releases.into_iter().map(|(report, code)| {
-        let builds = code.builds.iter().map(|(tag, services)| {
+    let history = app_history::of_worker(&view.api.store, &source, &known.cluster, stack.as_str());
+    let (history, mut rows) = (history.await?, Vec::new());
+    for release in history.releases.iter().rev().take(MOST_RELEASES) {
+        rows.push(row(view, &source, release, history.is_running(release)).await?);
+    }
+    Ok(rows)
+}
+
+async fn row(
+    view: &PageView,
+    source: &GitSource,
+    release: &PastRelease,
+    is_running: bool,
+) -> anyhow::Result<Value> {
+    let (known, files) = (view.known(), &release.files);
+    let report = match &release.roll {
+        Some(roll) => view.api.store.report(roll.report).await?,
+        None => None,
+    };
+    let mut builds = Vec::new();
+    if let Some(report) = &report {
+        for (tag, services) in release_builds::of_report(source, report, &view.name).await? {
             let services = Text::list(services, MOST_SERVICES).plain();
-            json!({ "path": logs::build_path(view, tag), "services": services })
-        });
-        let commit = Text::commit(&report.commit, known.title(&report.commit, &report.subject));
-        json!({
-            "time": view.time(report.started, "%F %R %Z"),
-            "code": code.commit.as_ref().map(|text| clean(&text.plain())),
-            "commit": clean(&commit.plain()),
-            "roll": known.roll_path(report),
-            "mark": StateMark::of_outcome(&report.outcome).class(),
-            "outcome": report.outcome.word(),
-            "builds": Vec::from_iter(builds),
-        })
-    });
-    Ok(rows.collect())
+            builds.push(json!({ "path": logs::build_path(view, &tag), "services": services }));
+        }
+    }
+    let subject = files.version.subject.as_deref().unwrap_or_default();
+    let by = match release.fate {
+        ReleaseFate::Restored => report.as_ref().and_then(|it| it.by.as_deref()),
+        _ => Some(files.author.as_str()),
+    };
+    let commit = Text::commit(&files.commit, known.title(&files.commit, &files.subject));
+    Ok(json!({
+        "time": report.as_ref().map(|it| view.time(it.started, "%F %R %Z")).unwrap_or_default(),
+        "code": Text::commit(&files.version.name, subject).plain(),
+        "commit": commit.plain(),
+        "by": by.map(clean),
+        "roll": report.as_ref().map(|it| known.roll_path(it)),
+        "mark": mark(release.fate).class(),
+        "outcome": release.fate.word(),
+        "is_running": is_running,
+        "builds": builds,
+    }))
+}
+
+fn mark(fate: ReleaseFate) -> StateMark {
+    match fate {
+        ReleaseFate::RolledOut | ReleaseFate::Restored => StateMark::Ok,
+        ReleaseFate::Undone | ReleaseFate::Failed => StateMark::Back,
+        ReleaseFate::Stopped => StateMark::Stop,
+        ReleaseFate::Waiting => StateMark::Wait,
+        ReleaseFate::Refused => StateMark::Warn,
+    }
 }

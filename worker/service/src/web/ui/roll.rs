@@ -140,6 +140,9 @@ fn ended(view: &PageView, report: &Report) -> (Top, Message) {
         message
             .steps
             .retain(|step| step.command.is_none() || !step.evidence.is_empty());
+        if matches!(report.outcome, Outcome::TakenBack { .. }) {
+            message.steps.clear();
+        }
         message
             .steps
             .iter_mut()
