@@ -150,7 +150,8 @@ pub(super) async fn run(session: &Session<'_>, args: &StatusArgs) -> anyhow::Res
         report_findings(session.output, findings);
     }
     let messages = status::with_alerts(&facts, &alerts);
-    let running = Box::pin(releases::running(session, &model, &status.observed)).await;
+    let running = releases::running(session, &model, &status.observed, &status.applications);
+    let running = Box::pin(running).await;
     session.output.result(&status, || {
         text(
             session,

@@ -80,7 +80,7 @@ pub fn running_code(history: &AppHistory) -> Option<Text> {
 
 /// `reports` begin with the newest, and the result with the oldest. `rolled` adds to a commit what
 /// its roll has left out.
-fn rolls(
+pub(crate) fn rolls(
     reader: &mut AppReader,
     reports: &[Report],
     rolled: &dyn Fn(&str) -> RolledFiles,

@@ -9,6 +9,7 @@ use windlass_model::gate::ApplicationOutput;
 use windlass_model::ids::NodeName;
 
 use super::escape::clean;
+use super::message::Text;
 use super::public::Public;
 use super::terminal::Layout;
 
@@ -74,7 +75,7 @@ impl ApplicationState {
     }
 
     /// A node that has none of the application's containers is healthy too, and has no version.
-    pub fn is_running(&self) -> bool {
+    fn is_running(&self) -> bool {
         self.health == ApplicationHealth::Healthy && self.version.as_deref() != Some("-")
     }
 
@@ -165,6 +166,16 @@ impl ApplicationTable {
 
     pub fn rows(&self) -> &BTreeMap<String, BTreeMap<NodeName, ApplicationState>> {
         &self.0
+    }
+
+    /// Names an application's release, without saying that it runs where its row shows otherwise.
+    pub fn release_line(&self, name: &str, code: &Text) -> Text {
+        let runs = |row: &BTreeMap<_, _>| row.values().any(ApplicationState::is_running);
+        let words = match self.0.get(name).is_none_or(runs) {
+            true => "{} runs ",
+            false => "{} is not known to be running. Its release is ",
+        };
+        Text::fill(words, [name]).join(code.clone()).words(".")
     }
 
     /// Without the healthiest rows beyond `count`.

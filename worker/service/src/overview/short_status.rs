@@ -4,7 +4,6 @@
 use serde::{Deserialize, Serialize};
 use windlass_report::health::{HealthState, StatusTables, rounded_duration};
 use windlass_report::report::alert::{Alert, AlertKind};
-use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::{Level, Text};
 use windlass_report::report::terminal::Layout;
 
@@ -102,19 +101,9 @@ fn tables(known: &KnownCluster) -> Option<StatusTables<'_>> {
             .code
             .iter()
             .take(MOST_LISTED)
-            .map(|(name, code)| release_line(&known.observation.applications, name, code))
+            .map(|(name, code)| known.observation.applications.release_line(name, code))
             .collect(),
     })
-}
-
-/// An application runs only where it is healthy.
-pub(super) fn release_line(applications: &ApplicationTable, name: &str, code: &Text) -> Text {
-    let mut states = applications.rows().get(name).into_iter().flatten();
-    let words = match states.any(|(_, state)| state.is_running()) {
-        true => "{} runs ",
-        false => "{} is not known to be running. Its release is ",
-    };
-    Text::fill(words, [name]).join(code.clone()).words(".")
 }
 
 /// A fault counts before its alert opens, as it does when `status` probes.

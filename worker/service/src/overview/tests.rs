@@ -355,7 +355,7 @@ fn an_application_of_unknown_health_is_not_said_to_run() {
     ] {
         let mut table = ApplicationTable::default();
         table.add("hc", &vps1(), state);
-        let line = super::short_status::release_line(&table, "hc", &"a".into());
+        let line = table.release_line("hc", &"a".into());
         assert_eq!(line.plain(), wanted);
     }
 }

@@ -3,7 +3,6 @@
 //! worker finishes or reverts the roll. `permit` keeps two processes from rolling one cluster.
 
 mod access;
-pub(crate) mod application_code;
 pub(crate) mod application_log;
 mod baseline;
 mod clock;

@@ -64,6 +64,20 @@ pub struct ServedPeriod {
     pub until: Option<Timestamp>,
 }
 
+impl ReleaseFate {
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::RolledOut => "rolled out",
+            Self::Restored => "restored",
+            Self::Undone => "undone",
+            Self::Failed => "failed",
+            Self::Stopped => "stopped",
+            Self::Waiting => "waiting",
+            Self::Refused => "refused",
+        }
+    }
+}
+
 impl AppHistory {
     /// The release that serves now.
     pub fn running(&self) -> Option<&PastRelease> {

@@ -4,8 +4,9 @@ use anyhow::{Result, ensure};
 use jiff::ZonedDateTime;
 use windlass_adapters::git::app_files::AppReader;
 use windlass_engine::observed::Observed;
-use windlass_engine::releases::{AppHistory, AppRoll, PastRelease, ReleaseFate};
+use windlass_engine::releases::{AppHistory, AppRoll, PastRelease};
 use windlass_model::model::Model;
+use windlass_report::report::applications::ApplicationTable;
 use windlass_report::report::message::{Level, Message, Text};
 use windlass_report::report::times::moment;
 use windlass_service::app_history::running_code;
@@ -69,7 +70,12 @@ pub fn rolls(session: &Checkout, name: &str) -> Result<Vec<AppRoll>> {
 }
 
 /// The commit that each application runs, for `status`.
-pub async fn running(session: &Checkout, model: &Model, observed: &Observed) -> Vec<Text> {
+pub async fn running(
+    session: &Checkout,
+    model: &Model,
+    observed: &Observed,
+    health: &ApplicationTable,
+) -> Vec<Text> {
     let Some(live) = release_state(observed).live else {
         return Vec::new();
     };
@@ -80,7 +86,7 @@ pub async fn running(session: &Checkout, model: &Model, observed: &Observed) -> 
             && let Ok(rolls) = local_rolls(session, model, &mut reader).await
             && let Some(code) = running_code(&AppHistory::derive(&rolls, Some(&files)))
         {
-            sentences.push(Text::fill("{} runs ", [&stack.name]).join(code).words("."));
+            sentences.push(health.release_line(&stack.name, &code));
         }
     }
     sentences
@@ -102,7 +108,7 @@ fn row(release: &PastRelease, history: &AppHistory, now: &ZonedDateTime) -> [Str
         files.version.name.clone(),
         time.unwrap_or_else(|| NONE.to_owned()),
         files.author.clone(),
-        outcome(release.fate).to_owned(),
+        release.fate.word().to_owned(),
         served,
         subject(release, history).to_owned(),
     ]
@@ -116,16 +122,4 @@ fn subject<'a>(release: &'a PastRelease, history: &AppHistory) -> &'a str {
     let is_new = first.is_some_and(|first| std::ptr::eq(first, release));
     let own = version.subject.as_ref().filter(|_| is_new);
     own.unwrap_or(&release.files.subject)
-}
-
-fn outcome(fate: ReleaseFate) -> &'static str {
-    match fate {
-        ReleaseFate::RolledOut => "rolled out",
-        ReleaseFate::Restored => "restored",
-        ReleaseFate::Undone => "undone",
-        ReleaseFate::Failed => "failed",
-        ReleaseFate::Stopped => "stopped",
-        ReleaseFate::Waiting => "waiting",
-        ReleaseFate::Refused => "refused",
-    }
 }

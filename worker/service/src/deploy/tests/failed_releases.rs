@@ -282,7 +282,7 @@ async fn press_rollback(world: &DeployFixture) {
 async fn a_release_keeps_its_build_log_after_a_rollback() {
     let world = two_applications().await;
     let compose = "services:
-  web: { image: 'shop:good1' }
+  web: { image: 'shop:good2' }
   worker: { build: { dockerfile_inline: FROM scratch } }
 ";
     world.write(
