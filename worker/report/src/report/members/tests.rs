@@ -345,7 +345,7 @@ fn a_step_that_is_not_done_says_why_first() {
             "a could not finish its setup: reload: exit status 1",
         ),
     ] {
-        let kind = windlass_engine::members::StepKind::Apply;
+        let kind = StepKind::Apply;
         assert_eq!(super::not_done(&node("a"), &kind, &error), wanted);
     }
 }
