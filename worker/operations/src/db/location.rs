@@ -34,7 +34,8 @@ impl DatabaseChoice {
         let stack = model.stack(name);
         let of_stack = stack.and_then(|stack| stack.database.as_deref());
         let has_server = stack.is_some_and(|stack| !stack.servers.is_empty());
-        let in_cluster = of_stack.or(definition(name).filter(|_| !has_server).map(|_| name));
+        let in_cluster =
+            of_stack.or_else(|| definition(name).filter(|_| !has_server).map(|_| name));
         if let Some(database) = in_cluster.filter(|_| self.service.is_none()) {
             let option = match definition(database).and_then(|it| it["engine"].as_str()) {
                 Some("postgresql") => "--dbname",
@@ -63,7 +64,7 @@ impl DatabaseChoice {
         let (typed, other) = (self.name.as_str(), self.database.as_deref());
         let name = typed.replace('_', "-");
         if let Some(own) = known.iter().find(|own| **own == name) {
-            return Ok((own, other));
+            return Ok((*own, other));
         }
         let is_plain = name
             .bytes()
@@ -74,7 +75,7 @@ impl DatabaseChoice {
             .iter()
             .filter(|own| name.starts_with(&format!("{own}-")));
         match originals.max_by_key(|own| own.len()) {
-            Some(original) if is_copy => Ok((original, Some(typed))),
+            Some(original) if is_copy => Ok((*original, Some(typed))),
             _ => bail!(
                 "there is no application {typed} in stacks/, and no databases/{typed}.yaml. For a restored copy, name its original, and add `--database {typed}`"
             ),

@@ -37,8 +37,11 @@ impl PushedApplications<'_> {
             let left_out = SeenReleases::load(self.source).state.left_out;
             names.extend(left_out.iter().flat_map(|change| change.stacks()));
         }
+        if names.len() < 2 {
+            return Ok(Vec::new());
+        }
         let mut lines = Vec::new();
-        for name in names.iter().filter(|_| names.len() > 1) {
+        for name in &names {
             let history =
                 app_history::of_worker(self.store, self.source, self.cluster, name).await?;
             let report = match history.unsuccessful().and_then(|it| it.roll.as_ref()) {

@@ -15,6 +15,7 @@ use super::node_lines::{self, NodeLines};
 use crate::certificates::{CertificateManager, CertificateView};
 use crate::daemon::deploy_handler::DeployHandler;
 use crate::deploy::fleet::{Fleet as _, SshFleet};
+use crate::deploy::releases::changed_applications;
 use crate::overview::deployment::{DeploymentState, is_deploying};
 use crate::overview::known::KnownCluster;
 use crate::periodic::PeriodicTask;
