@@ -34,7 +34,7 @@ pub(super) fn read(repository: &Repository, stack: Oid) -> Option<AppVersion> {
     let source = |key: &str| value(compose.get("x-source")?.get(key)?);
     let (mut origins, mut names) = (BTreeMap::new(), Vec::new());
     for (service, keys) in compose.get("services")?.entries() {
-        let policy = keys.get("pull_policy").and_then(Written::text);
+        let policy = keys.get("pull_policy").and_then(|it| it.text());
         let image = keys.get("image").filter(|_| policy != Some("build"));
         let (origin, name) = match (image.and_then(value), keys.get("build")) {
             // An older database may be unable to read its files, so no rollback changes it.
