@@ -14,6 +14,7 @@ use super::fixture::{change, roll};
 
 const TOY: &str = "components/toy/component.yaml";
 const SECRET: &str = "s3cr[t/.*&-of-toy";
+const WAITING: &str = "Waiting for a roll to end on homelab.";
 const PATIENCE: Duration = Duration::from_secs(60);
 const TASKS: &str = r#"name: toy
 on: all
@@ -44,6 +45,12 @@ tasks:
     prepare: '[ {{ node.name }} = vps1 ] || exit 75; cat >"/run/$WINDLASS_RUN"; echo would replace'
     confirm: Replaces the copy.
     run: mv "/run/$WINDLASS_RUN" /run/copy
+  refill:
+    when: node.name == "homelab"
+    input: { run: echo data }
+    prepare: 'cat >/dev/null; echo preparing >&2; while [ -e /run/hold ]; do sleep 0.2; done; touch /run/prepared'
+    confirm: Replaces the data.
+    run: touch /run/refilled
   shell: { terminal: true, run: 'tty || true; exit 4' }
 "#;
 const SCHEDULED: &str = r#"name: toy
@@ -195,8 +202,12 @@ fn several_nodes(lab: &Lab, cluster: &Cluster) -> Result<()> {
         .ended(2)
         .names(&["in a roll"]);
     run(cluster, &["say", "a"])?.ended(0);
-    home.sh("test ! -e /run/wiped && touch /run/go")?;
+    let waiting = cluster.until(&["run", "toy", "refill", "--yes"], WAITING)?;
+    home.sh("test ! -e /run/wiped && test ! -e /run/prepared && touch /run/go")?;
     rolling.finish()?.ended(0);
+    waiting.finish()?.ended(0);
+    home.sh("rm /run/prepared /run/refilled /run/go")?;
+    a_roll_begins_between_two_steps(lab, cluster)?;
     run(cluster, &["wipe", "--yes"])?.ended(0);
     home.sh("test -e /run/wiped && systemctl stop ssh")?;
 
@@ -205,6 +216,22 @@ fn several_nodes(lab: &Lab, cluster: &Cluster) -> Result<()> {
     run(cluster, &["copy"])?
         .ended(2)
         .names(&["no reachable node has the input"]);
+    Ok(())
+}
+
+/// The roll also replaces the release from which the task was read.
+fn a_roll_begins_between_two_steps(lab: &Lab, cluster: &Cluster) -> Result<()> {
+    let home = lab.node("homelab");
+    home.sh("touch /run/hold")?;
+    let refilling = cluster.until(&["run", "toy", "refill", "--yes"], "preparing")?;
+    change(cluster, "Roll again", &[(TOY, "/etc/toy2,", "/etc/toy3,")])?;
+    let rolling = cluster.until_turn(home)?;
+    home.sh("rm /run/hold; until [ -e /run/prepared ]; do sleep 0.2; done")?;
+    home.sh("while ls -d /run/windlass-task-*; do sleep 0.2; done")?;
+    home.sh("test ! -e /run/refilled && touch /run/go")?;
+    rolling.finish()?.ended(0);
+    refilling.finish()?.ended(0);
+    home.sh("test -e /run/refilled")?;
     Ok(())
 }
 

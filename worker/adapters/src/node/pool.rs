@@ -119,6 +119,10 @@ impl Pool {
         self
     }
 
+    pub(super) fn names(&self) -> Vec<NodeName> {
+        self.nodes.keys().cloned().collect()
+    }
+
     pub(super) fn target(&self, node: &NodeName) -> Result<&SshTarget, NodeError> {
         self.slot(node).map(|slot| &slot.target)
     }

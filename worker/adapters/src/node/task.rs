@@ -79,16 +79,37 @@ impl TaskCall<'_> {
     }
 }
 
+fn cannot_start(node: &NodeName, error: &std::io::Error) -> NodeError {
+    NodeError::Unreachable {
+        node: node.clone(),
+        why: format!("cannot start the task: {error}"),
+    }
+}
+
 impl Nodes {
+    pub fn names(&self) -> Vec<NodeName> {
+        self.pool.names()
+    }
+
+    /// Stores the task on its node, which may refuse it. Returns its id there.
+    async fn put_task(&self, call: &TaskCall<'_>) -> Result<String, NodeError> {
+        let id = uuid::Uuid::new_v4().simple().to_string();
+        let packed = archive::pack_texts(&call.files());
+        let packed = packed.map_err(|error| cannot_start(call.node, &error))?;
+        self.read(call.node, "task-put", &[&id], &packed).await?;
+        Ok(id)
+    }
+
+    /// Fails as `start_task` would if the node refuses the task, but runs nothing.
+    pub async fn offer_task(&self, call: &TaskCall<'_>) -> Result<(), NodeError> {
+        let id = self.put_task(call).await?;
+        self.read(call.node, "task-end", &[&id], &[]).await?;
+        Ok(())
+    }
+
     /// Its output goes straight to that of this process; data goes to a pipe.
     pub async fn start_task(&self, call: &TaskCall<'_>) -> Result<StartedTask, NodeError> {
-        let (node, id) = (call.node, uuid::Uuid::new_v4().simple().to_string());
-        let cannot_start = |error: std::io::Error| NodeError::Unreachable {
-            node: node.clone(),
-            why: format!("cannot start the task: {error}"),
-        };
-        let packed = archive::pack_texts(&call.files()).map_err(cannot_start)?;
-        self.read(node, "task-put", &[&id], &packed).await?;
+        let (node, id) = (call.node, self.put_task(call).await?);
         let argv = self.as_root(node, CALL, &[&PATH, "task", &id])?;
         let (connection, _) = self.pool.connection(node).await?;
         let mut ssh = connection.client(&argv, call.has_terminal);
@@ -97,7 +118,10 @@ impl Nodes {
         } else if !call.has_terminal {
             ssh.stdin(Stdio::piped());
         }
-        let ssh = ssh.kill_on_drop(true).spawn().map_err(cannot_start)?;
+        let ssh = ssh
+            .kill_on_drop(true)
+            .spawn()
+            .map_err(|error| cannot_start(node, &error))?;
         Ok(StartedTask { id, ssh })
     }
 

@@ -65,6 +65,7 @@ pub async fn restore(session: &Checkout, request: RestoreRequest) -> Result<Exit
     };
     // A failure here is no obstacle, because the store may cover the time already.
     if needs_newest_logs(&request) && chain.has(BACKUPS, "logs") {
+        chain.await_rolls(BACKUPS, name).await?;
         chain.run(BACKUPS, "logs", None).await;
         chain.run(STORE, "pull", Some("galera/*".into())).await;
     }

@@ -112,7 +112,7 @@ impl TaskCatalog {
 }
 
 /// The token of a staged turn that never begins, because its roll was rolled back on another node.
-fn abandoned(turn: Option<&TurnRecord>, of_all_nodes: &[TurnRecord]) -> Option<String> {
+pub(super) fn abandoned(turn: Option<&TurnRecord>, of_all_nodes: &[TurnRecord]) -> Option<String> {
     let staged = turn.filter(|turn| turn.phase == TurnRecordPhase::Staged)?;
     let ends_it = |other: &TurnRecord| {
         other.phase == TurnRecordPhase::RolledBack && other.fence >= staged.fence

@@ -16,6 +16,7 @@ use super::calls::{call, is_confirmed};
 use super::catalog::{NodeTask, TaskCatalog};
 use super::input::ReplayedInput;
 use super::options::TaskOptions;
+use super::rolls;
 use super::runner::{INTERRUPTED, cancel_on_signals, run_on_node};
 use crate::Exit;
 use crate::checkout::Checkout;
@@ -50,6 +51,16 @@ impl<'a> TaskChain<'a> {
 
     pub(crate) fn has(&self, component: &str, task: &str) -> bool {
         !self.catalog.named(component, task).is_empty()
+    }
+
+    /// Waits until no roll keeps the nodes from running this task.
+    pub(crate) async fn await_rolls(&mut self, component: &str, task: &str) -> Result<()> {
+        let found = self.catalog.named(component, task);
+        if Box::pin(rolls::await_end(self.session, &self.nodes, &found)).await? {
+            let machines = Machines::from_model(&self.model);
+            self.catalog = Box::pin(TaskCatalog::read(&self.nodes, &machines)).await;
+        }
+        Ok(())
     }
 
     /// The nodes that have the component in the checkout, which need not be rolled out.

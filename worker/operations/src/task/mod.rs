@@ -10,6 +10,7 @@ mod options;
 mod peers;
 mod planned;
 mod rolling;
+mod rolls;
 mod runner;
 mod staged;
 mod stream;

@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result};
 use tokio::process::{Child, ChildStdin};
 use windlass_adapters::node::{Nodes, TaskCall};
 
+use super::rolls;
 use super::runner::INTERRUPTED;
 use crate::checkout::Checkout;
 
@@ -14,7 +15,10 @@ pub(super) async fn run(
     call: &TaskCall<'_>,
     peer: &TaskCall<'_>,
 ) -> Result<u8> {
-    let (mut first, mut second) = tokio::try_join!(nodes.start_task(call), nodes.start_task(peer))?;
+    let (mut first, mut second) = tokio::try_join!(
+        Box::pin(rolls::start(session, nodes, call)),
+        Box::pin(rolls::start(session, nodes, peer))
+    )?;
     let (to_first, to_second) = (first.ssh.stdin.take(), second.ssh.stdin.take());
     let exchange = async {
         tokio::join!(

@@ -2,13 +2,11 @@
 //! step runs the task's own text, with a value in `$WINDLASS_STEP`.
 
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use serde::Deserialize;
 use tokio::sync::mpsc;
 use windlass_adapters::node::{Nodes, TaskCall};
-use windlass_adapters::ports::NodeError;
 use windlass_engine::members::Machines;
 use windlass_model::ids::{ClusterName, ComponentName, NodeName};
 use windlass_model::model::Model;
@@ -19,13 +17,10 @@ use super::catalog::{NodeTask, TaskCatalog};
 use super::input::{Chunk, ReplayedInput};
 use super::options::TaskOptions;
 use super::staged::{self, SourceFailed};
-use super::{peers, runner};
+use super::{peers, rolls, runner};
 use crate::checkout::Checkout;
 
 const LONGEST_PLAN: usize = 16 << 20;
-/// How long a recovery waits for another roll, and how often it asks the nodes meanwhile.
-const LONGEST_ROLL: Duration = Duration::from_secs(20 * 60);
-const ROLL_POLL: Duration = Duration::from_secs(3);
 
 /// Repeats the cluster's last roll, and blocks until it has ended.
 pub(crate) type RetryRoll<'a> = &'a dyn Fn(&ClusterName) -> Result<ExitCode>;
@@ -72,8 +67,8 @@ struct PlannedRun<'a> {
     catalog: &'a TaskCatalog,
     /// Replaces `catalog` after a roll, and in a recovery.
     reread: Option<TaskCatalog>,
-    /// Only a recovery waits for another roll.
-    waits_until: Option<Instant>,
+    /// The task on each node that has it.
+    found: &'a [&'a NodeTask],
     planner: &'a NodeTask,
     task: &'a ReleaseTask,
     args: &'a TaskOptions,
@@ -92,6 +87,10 @@ pub(super) async fn run(
     retry: Option<RetryRoll<'_>>,
 ) -> Result<ExitCode> {
     let task = &found.first().context("no node has the task")?.task;
+    Box::pin(rolls::await_end(session, nodes, found)).await?;
+    if session.cancel.is_cancelled() {
+        return Ok(runner::INTERRUPTED.into());
+    }
     // `--node` chooses where the task runs, not where its input comes from.
     let whole;
     let sources = if task.has_input && args.node.is_some() {
@@ -113,7 +112,7 @@ pub(super) async fn run(
         nodes,
         catalog: sources,
         reread: None,
-        waits_until: None,
+        found,
         planner,
         task,
         args,
@@ -172,7 +171,8 @@ impl<'a> PlannedRun<'a> {
                 .push(("WINDLASS_HAS_NEXT".into(), "yes".into()));
         }
         let (sender, mut chunks) = mpsc::channel::<Chunk>(1);
-        let sending = async move { staged::send(self.nodes, &calls[0], &sender).await };
+        let sending =
+            async move { staged::send(self.session, self.nodes, &calls[0], &sender).await };
         // Dropping the receiver stops the command.
         let reading = self.session.cancel.run_until_cancelled(async move {
             let mut text = Vec::new();
@@ -196,6 +196,11 @@ impl<'a> PlannedRun<'a> {
         }
         let asks = !self.args.yes && !group.prepare.is_empty();
         if let Some(warning) = self.task.confirm.as_ref().filter(|_| asks) {
+            // A roll may have begun during the preparation. If it does not end, the first step fails.
+            drop(Box::pin(rolls::await_end(self.session, self.nodes, self.found)).await);
+            if self.session.cancel.is_cancelled() {
+                return runner::INTERRUPTED;
+            }
             self.session.console().error(&clean_lines(warning.trim()));
             if !self.session.agrees("Continue?").await {
                 self.session.console().error("The task was not run.");
@@ -218,66 +223,22 @@ impl<'a> PlannedRun<'a> {
         if self.session.cancel.is_cancelled() {
             output.error("Interrupted. Starting the stopped services again; please wait.");
         }
+        // A node may have become unreachable.
+        let machines = Machines::from_model(self.model);
         let mut recovery = PlannedRun {
             session: &session,
-            reread: None,
-            waits_until: Some(Instant::now() + LONGEST_ROLL),
+            reread: Some(Box::pin(TaskCatalog::read(self.nodes, &machines)).await),
             id: self.id.clone(),
             ..*self
         };
-        Box::pin(recovery.await_turns()).await;
         recovery.steps(steps, None).await;
         self.reread = recovery.reread;
-    }
-
-    fn may_wait(&self) -> bool {
-        let has_time = self.waits_until.is_some_and(|end| Instant::now() < end);
-        has_time && !self.session.cancel.is_cancelled()
-    }
-
-    /// Reads the catalog anew, because a node refuses the steps of a release that it has left.
-    async fn await_turns(&mut self) {
-        let machines = Machines::from_model(self.model);
-        let mut has_told = false;
-        loop {
-            let catalog = Box::pin(TaskCatalog::read(self.nodes, &machines)).await;
-            let is_rolling = catalog.tasks.iter().any(|found| found.is_in_turn);
-            self.reread = Some(catalog);
-            if !is_rolling || !self.may_wait() {
-                return;
-            }
-            if !has_told {
-                self.session.console().error("Waiting for a roll to end.");
-                has_told = true;
-            }
-            tokio::time::sleep(ROLL_POLL).await;
-        }
-    }
-
-    /// A node also refuses while it waits for its turn. A refused step has not begun, unless it
-    /// is for several nodes.
-    async fn patient_step(&mut self, step: &TaskStep, stage: Option<TaskStage>) -> Result<u8> {
-        let mut has_told = false;
-        loop {
-            let ended = Box::pin(self.step(step, stage)).await;
-            let error = match ended {
-                Err(error) if is_refusal(&error) && !step.on_each && self.may_wait() => error,
-                ended => return ended,
-            };
-            if !has_told {
-                let text = format!("Waiting, because {error}");
-                self.session.console().error(&clean_lines(&text));
-                has_told = true;
-            }
-            tokio::time::sleep(ROLL_POLL).await;
-            Box::pin(self.await_turns()).await;
-        }
     }
 
     async fn steps(&mut self, steps: &[TaskStep], stage: Option<TaskStage>) -> u8 {
         let output = self.session.console();
         for step in steps {
-            let ended = Box::pin(self.patient_step(step, stage)).await;
+            let ended = Box::pin(self.step(step, stage)).await;
             let status = ended.unwrap_or_else(|error| {
                 output.error(&clean_lines(&format!("error: {error:#}")));
                 1
@@ -350,11 +311,6 @@ impl<'a> PlannedRun<'a> {
         }
         Ok(calls)
     }
-}
-
-fn is_refusal(error: &anyhow::Error) -> bool {
-    let cause = error.downcast_ref::<NodeError>();
-    matches!(cause, Some(NodeError::Refused { .. }))
 }
 
 fn namesake<'a>(

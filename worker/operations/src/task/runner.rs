@@ -8,6 +8,7 @@ use windlass_adapters::node::{Nodes, TaskCall};
 use windlass_report::report::escape::clean;
 
 use super::input::ReplayedInput;
+use super::rolls;
 use crate::checkout::Checkout;
 
 /// A task's way to say "not on this node".
@@ -100,11 +101,14 @@ pub(super) async fn run_on_node(
 ) -> anyhow::Result<u8> {
     let (node, cancel, output) = (call.node, &session.cancel, session.console());
     let Some(started) = cancel
-        .run_until_cancelled(Box::pin(nodes.start_task(call)))
+        .run_until_cancelled(Box::pin(rolls::start(session, nodes, call)))
         .await
     else {
         return Ok(INTERRUPTED);
     };
+    if started.is_err() && cancel.is_cancelled() {
+        return Ok(INTERRUPTED);
+    }
     let mut started = started?;
     let (mut pipe, began) = (started.ssh.stdin.take(), std::time::Instant::now());
     let is_of_step = input.is_of_step;

@@ -15,6 +15,7 @@ use super::calls::{call, is_confirmed};
 use super::catalog::{NodeTask, TaskCatalog};
 use super::input::{CHUNK, Chunk, ReplayedInput};
 use super::options::TaskOptions;
+use super::rolls;
 use super::runner::{self, IncompleteInput};
 use crate::Exit;
 use crate::checkout::Checkout;
@@ -57,6 +58,11 @@ pub(super) async fn run(
             return Ok(status.into());
         }
         calls.retain(|call| call.node == preparations[index].node);
+        // A roll may have begun during the preparation.
+        Box::pin(rolls::await_end(session, nodes, found)).await?;
+        if session.cancel.is_cancelled() {
+            return Ok(runner::INTERRUPTED.into());
+        }
     }
     if !args.yes && !is_confirmed(session, &calls, false).await {
         session.console().error("The task was not run.");
@@ -92,7 +98,7 @@ pub(super) async fn run_fed(
     let (sender, input) = ReplayedInput::channel();
     let sending = Box::pin(async move {
         let Some(source) = source else { return Ok(()) };
-        let sent = send(nodes, source, &sender).await;
+        let sent = send(session, nodes, source, &sender).await;
         if let Err(error) = &sent {
             let error = std::io::Error::other(error.to_string());
             drop(sender.send(Err(error)).await);
@@ -119,12 +125,13 @@ pub(super) async fn run_fed(
 }
 
 pub(super) async fn send(
+    session: &Checkout,
     nodes: &Nodes,
     source: &TaskCall<'_>,
     sender: &Sender<Chunk>,
 ) -> anyhow::Result<()> {
     let node = source.node;
-    let mut started = nodes.start_task(source).await?;
+    let mut started = Box::pin(rolls::start(session, nodes, source)).await?;
     drop(started.ssh.stdin.take());
     let output = started.ssh.stdout.take();
     // The command may succeed although the connection has lost the end of its output.

@@ -145,7 +145,8 @@ impl Cleanup<'_> {
         let task = as_step(&found.task, Some(TaskStage::Input));
         let listing = call(found, &task, &[]);
         let (sender, mut chunks) = mpsc::channel::<Chunk>(1);
-        let sending = async move { staged::send(self.nodes, &listing, &sender).await };
+        let sending =
+            async move { staged::send(self.session, self.nodes, &listing, &sender).await };
         // Dropping the receiver stops the task.
         let reading = self.session.cancel.run_until_cancelled(async move {
             let mut text = Vec::new();
