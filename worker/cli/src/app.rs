@@ -18,6 +18,25 @@ use super::output::Output;
 use super::session::Session;
 use super::{Exit, wait};
 
+/// The original answers these options, and `app set` changes a copy afterwards.
+const NOT_FOR_A_COPY: [&str; 15] = [
+    "source",
+    "file",
+    "context",
+    "build_arg",
+    "no_guess",
+    "registry_user",
+    "share_storage",
+    "port",
+    "health",
+    "database",
+    "redis",
+    "valkey",
+    "migrate",
+    "volume",
+    "node",
+];
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum AppCommand {
     /// Commits an application with its site, database and secrets, and the components and roles for it.
@@ -35,7 +54,11 @@ pub(crate) enum AppCommand {
 #[derive(Debug, Args)]
 pub(crate) struct AppAddArgs {
     /// An application's folder, a Compose file, a Dockerfile, a Git URL[#BRANCH[:FOLDER]], an image, or `example:shop`.
-    source: String,
+    #[arg(required_unless_present = "like")]
+    source: Option<String>,
+    /// Copy this application instead, with its own storage and secrets, and without its outside servers and keys; see `windlass help staging`.
+    #[arg(long, value_name = "NAME", requires_all = ["name", "hosts"], conflicts_with_all = NOT_FOR_A_COPY)]
+    like: Option<Label>,
     #[command(flatten)]
     options: AppOptionArgs,
     /// The name of its stack, site and database (default: that of the folder, repository or image).
@@ -71,7 +94,7 @@ pub(crate) struct AppAddArgs {
     /// Keep background workers and cron jobs off until `windlass app start`, as a move needs.
     #[arg(long)]
     stop_workers: bool,
-    /// Keep the volumes, folders, networks and database that another stack uses too.
+    /// Keep the volumes, folders, networks, databases and keys that another stack uses too.
     #[arg(long)]
     share_storage: bool,
     #[command(flatten)]
@@ -162,8 +185,9 @@ fn addition(output: &Output, args: AppAddArgs) -> Result<AddOptions> {
             .map(|word| word.to_string_lossy().into_owned())
             .collect(),
         name: args.name,
+        like: args.like,
         source: SourceOptions {
-            location: args.source,
+            location: args.source.unwrap_or_default(),
             file: args.file,
             context: args.context,
             registry_login: args.registry_user.map(login).transpose()?,

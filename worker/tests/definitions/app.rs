@@ -101,6 +101,11 @@ fn a_staging_copy_shares_nothing_unasked() {
 }
 
 #[test]
+fn a_copy_gets_neither_outside_servers_nor_keys() {
+    run("copy");
+}
+
+#[test]
 fn a_changed_compose_file_is_merged_into_the_stack() {
     run("sync");
 }

@@ -273,8 +273,7 @@ END
     add shop
     with_key copy staging
     said 'shop already uses the folder /srv/shop, the network shop-net, the volume files, the volume nas and the volume rows'
-    said 'S3_BUCKET is the same'
-    said 'STATS_DATABASE_URL is the same'
+    said 'these are empty: S3_BUCKET and STATS_DATABASE_URL'
     unsaid WL18
     has stacks/staging/compose.yaml ./host/srv/shop /srv/fonts:/fonts:ro /etc/localtime:/etc
     if grep -E 'shop-(net|files)|external|nfs' cluster/stacks/staging/compose.yaml; then false; fi

@@ -127,13 +127,15 @@ pub struct AddOptions {
     /// The command's arguments, for an error that completes them.
     pub typed: Vec<String>,
     pub name: Option<Label>,
+    /// The application to copy, instead of a source.
+    pub like: Option<Label>,
     pub source: SourceOptions,
     pub settings: AppSettings,
     pub variables: VariableOptions,
     pub generated: Vec<GeneratedVariable>,
     pub env_file: Option<PathBuf>,
     pub guesses: bool,
-    /// Whether it may use the volumes, folders, networks and database of another stack.
+    /// Whether it may use the storage, outside servers and keys of another stack.
     pub shares_storage: bool,
     /// Whether background workers and cron jobs stay off until `app start`.
     pub stops_workers: bool,

@@ -14,6 +14,7 @@ use crate::app::compose::file::{dependencies, items};
 use crate::app::compose::secrets::StackSecrets;
 use crate::app::derive::{self, Difference, StackDraft};
 use crate::app::description::AppDescription;
+use crate::app::import::twin::{like, withhold};
 use crate::app::import::{self, ImportedStack, follow, sharing};
 use crate::app::options::AddOptions;
 use crate::app::proposal::{self, AppProposal, ClusterTraits, missing};
@@ -56,6 +57,13 @@ pub(crate) fn plan<'a>(
     change.text("cluster.yaml")?;
     let model = change.model()?;
     placement::require_node(&model, options.settings.node.as_ref())?;
+    if let Some(original) = &options.like {
+        let (mut draft, proposal) = like::import(session, change, original.as_str(), &options)?;
+        if options.stops_workers {
+            stop_workers(&mut draft, &proposal.app)?;
+        }
+        return complete(draft, FolderCopy::default(), None, proposal);
+    }
     let (path, remote) = given::fetch(
         &follow::source(&options.source)?,
         session.built_in(),
@@ -92,9 +100,8 @@ pub(crate) fn plan<'a>(
 fn derive_all<'a>(
     ImportedStack { mut draft, copy }: ImportedStack<'a>,
     source: &AppSource,
-    proposal: AppProposal,
+    mut proposal: AppProposal,
 ) -> Result<Addition<'a>> {
-    let known = model::load(&*draft.session.snapshot(None)?).findings;
     // The import has written the variables, because they may belong into the owner's env files.
     let imported = AppDescription {
         variables: proposal.app.variables.clone(),
@@ -106,18 +113,51 @@ fn derive_all<'a>(
         existing: None,
     };
     derive::apply(&mut draft, &difference)?;
-    if proposal.options.stops_workers {
+    let (mut may_have_keys, had_database) = (false, proposal.app.database.is_some());
+    if !proposal.options.shares_storage {
+        let notes = draft.notes.len();
+        sharing::separate(&mut draft)?;
+        may_have_keys =
+            withhold::from_same_sources(&mut draft, &mut proposal.app, &proposal.options)?;
+        if draft.notes.len() > notes {
+            draft.notes.push(
+                "To share everything with the other stack instead, give --share-storage.".into(),
+            );
+        }
+    }
+    if !had_database && proposal.app.database.is_some() {
+        // The row names the outside database.
+        proposal.rows.retain(|[subject, ..]| subject != "database");
+    }
+    if proposal.options.stops_workers || may_have_keys {
         stop_workers(&mut draft, &proposal.app)?;
     }
-    if !proposal.options.shares_storage {
-        sharing::separate(&mut draft)?;
-    }
+    let file = match &source.recipe {
+        AppRecipe::Compose(file) => Some(file.as_path()),
+        _ => None,
+    };
+    complete(draft, copy, file, proposal)
+}
+
+/// Places the new data, and checks the result. `file` is the owner's Compose file.
+fn complete<'a>(
+    mut draft: StackDraft<'a>,
+    copy: FolderCopy,
+    file: Option<&Path>,
+    proposal: AppProposal,
+) -> Result<Addition<'a>> {
+    let known = model::load(&*draft.session.snapshot(None)?).findings;
     sharing::note_earlier_data(&mut draft)?;
     draft.notes.extend(copy.notes());
+    let difference = Difference {
+        old: &AppDescription::default(),
+        new: &proposal.app,
+        existing: None,
+    };
     derive::place(&mut draft, &difference)?;
     let backups = backup::first::bring(draft.session, &mut draft.change)?;
     draft.notes.extend(backups);
-    let findings = findings(&draft, &known, source, &proposal)?;
+    let findings = findings(&draft, &known, file, &proposal)?;
     draft.change.make_secrets(draft.session)?;
     Ok(Addition {
         draft,
@@ -195,7 +235,7 @@ fn commit(addition: Addition<'_>) -> Result<()> {
 fn findings(
     draft: &StackDraft<'_>,
     known: &Findings,
-    source: &AppSource,
+    file: Option<&Path>,
     proposal: &AppProposal,
 ) -> Result<String> {
     let (folder, change) = (format!("stacks/{}", draft.name()), &draft.change);
@@ -206,7 +246,7 @@ fn findings(
     });
     let (mut errors, mut warnings): (Vec<_>, Vec<_>) =
         caused.partition(|finding| finding.severity == Severity::Error);
-    if let (AppRecipe::Compose(file), false) = (&source.recipe, errors.is_empty()) {
+    if let (Some(file), false) = (file, errors.is_empty()) {
         for error in &mut errors {
             let edited = error.at.as_ref().and_then(|at| change.text(&at.file).ok());
             summary::relocate(error, &folder, &edited.unwrap_or_default(), file);

@@ -18,7 +18,7 @@ const OF_NODES: [u16; 12] = [
 ];
 
 /// Publishes the container's port `target`, and returns the nodes' port for it.
-pub(super) fn publish(draft: &mut StackDraft<'_>, service: &str, target: u16) -> Result<u16> {
+pub(crate) fn publish(draft: &mut StackDraft<'_>, service: &str, target: u16) -> Result<u16> {
     let (compose, notes) = (&mut draft.compose, &mut draft.notes);
     let entries = entries(compose);
     if compose

@@ -11,7 +11,7 @@ use crate::app::words::{find, has_word, is_match};
 /// What precedes the port on which a container listens or checks itself.
 const BEFORE_OWN_PORT: &str = r"((localhost|127\.0\.0\.1|0\.0\.0\.0)[: /]|(\[::1?\]|[*+ =]|\A):|(-port|\s-p|\bPORT)[ =]|\{PORT:?-)\z";
 
-pub(super) struct HostChange {
+pub(crate) struct HostChange {
     /// The hosts of the main site, the main one first.
     old: Vec<String>,
     new: Vec<String>,
@@ -27,8 +27,25 @@ impl HostChange {
         Self { old, new, renamed }
     }
 
+    /// A copy shares no host with its original, so `all` of that stack's hosts move below the new main host.
+    pub(crate) fn of_copy<'h>(
+        old: Vec<String>,
+        new: Vec<String>,
+        all: impl Iterator<Item = &'h str>,
+    ) -> Self {
+        let below = format!(".{}", old.first().map_or("", String::as_str));
+        let main = new.first().cloned().unwrap_or_default();
+        let mut change = Self::new(old, new);
+        for host in all {
+            let label = host.strip_suffix(&below).or_else(|| host.split('.').next());
+            let moved = format!("{}.{main}", label.unwrap_or(host));
+            change.renamed.entry(host.to_owned()).or_insert(moved);
+        }
+        change
+    }
+
     /// The hosts of one of the stack's sites. Those below the main host move with it.
-    pub(super) fn of_site(&mut self, hosts: &[String], is_main: bool) -> Vec<String> {
+    pub(crate) fn of_site(&mut self, hosts: &[String], is_main: bool) -> Vec<String> {
         let has_all = is_main || self.old.iter().all(|host| hosts.contains(host));
         let mut result = Vec::from_iter(self.new.iter().filter(|_| has_all).cloned());
         for host in hosts.iter().filter(|it| !has_all || !self.old.contains(it)) {
@@ -48,7 +65,7 @@ impl HostChange {
     }
 
     /// A list of allowed hosts or origins gets all new hosts, and other values the main one.
-    pub(super) fn applied(&self, name: &str, text: &str) -> String {
+    pub(crate) fn applied(&self, name: &str, text: &str) -> String {
         let last = name.rsplit('_').next().unwrap_or(name);
         if !has_word("DOMAINS HOSTNAMES HOSTS ORIGINS", last) {
             return with_hosts(name, text, &self.renamed);

@@ -11,7 +11,7 @@ use crate::app::description::{AppDescription, FurtherSite, HealthPath};
 use crate::setup::change::RepoChange;
 use crate::setup::yaml_edit::{self, scalar};
 
-pub(super) const PASSWORD_NEEDS_TLS: &str = "--password needs HTTPS, and cluster.yaml has no `acme` for certificates: see `windlass help certificates`";
+pub(crate) const PASSWORD_NEEDS_TLS: &str = "--password needs HTTPS, and cluster.yaml has no `acme` for certificates: see `windlass help certificates`";
 const GREETING: &str = "sites/www.yaml";
 
 pub(super) fn create(draft: &mut StackDraft<'_>, app: &AppDescription) -> Result<()> {
@@ -105,7 +105,7 @@ pub(super) fn require_password(
 }
 
 /// `init` puts a placeholder on the cluster's domain, which gives way. Any other site keeps its hosts.
-pub(super) fn replace_greeting(draft: &mut StackDraft<'_>, hosts: &[String]) -> Result<()> {
+pub(crate) fn replace_greeting(draft: &mut StackDraft<'_>, hosts: &[String]) -> Result<()> {
     let change = &mut draft.change;
     for host in hosts {
         let text = change.text(GREETING).unwrap_or_default();

@@ -3,14 +3,17 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
+use serde_json::{Map, Value};
 use windlass_model::model::follow_rule::{self, FollowRule, KEY};
 use windlass_model::model::git_address::fetch_url;
 use windlass_report::report::message::Text;
 
 use super::state::StackImport;
+use crate::app::compose::document;
 use crate::app::compose::file::{ComposeFile, is_built, list, map};
+use crate::app::derive::StackDraft;
 use crate::app::names::{folder_of, relative};
-use crate::app::options::{AppFollow, SourceOptions};
+use crate::app::options::{AddOptions, AppFollow, SourceOptions};
 use crate::app::source::git_context::GitContext;
 use crate::app::source::given::AppSource;
 use crate::app::source::{follow_address, stored};
@@ -69,19 +72,8 @@ pub(super) fn record(
     if compose.services().iter().any(|(_, keys)| is_built(keys)) {
         follow_branch(import, options, source, compose)?;
     } else {
-        ensure!(
-            options.token.is_none()
-                && options.branch.is_none()
-                && options.forge.is_none()
-                && !options.wait_for_ci,
-            "the application is pulled as an image, so --follow follows its tag: omit --branch and the other options for Git. A private image needs --registry-user"
-        );
-        for (service, _) in compose.application(args.settings.service.as_deref())? {
-            compose.set(&service, KEY, "true")?;
-        }
-        import
-            .notes
-            .push("The worker releases each new digest of the image's tag.".into());
+        let service = args.settings.service.as_deref();
+        import.notes.push(follow_image(compose, options, service)?);
     }
     let rules = follow_rule::of_stack(&import.proposal.app.name, "compose.yaml", &compose.text)?;
     ensure!(!rules.is_empty(), "--follow needs an image with a tag");
@@ -90,6 +82,122 @@ pub(super) fn record(
         import.warnings.extend(warning);
     }
     Ok(())
+}
+
+fn follow_image(
+    compose: &mut ComposeFile,
+    options: &AppFollow,
+    service: Option<&str>,
+) -> Result<Text> {
+    ensure!(
+        options.token.is_none()
+            && options.branch.is_none()
+            && options.forge.is_none()
+            && !options.wait_for_ci,
+        "the application is pulled as an image, so --follow follows its tag: omit --branch and the other options for Git. A private image needs --registry-user"
+    );
+    for (service, _) in compose.application(service)? {
+        compose.set(&service, KEY, "true")?;
+    }
+    Ok("The worker releases each new digest of the image's tag.".into())
+}
+
+/// A copied stack follows only what the options ask for, with the original's address, token and paths.
+pub(super) fn of_copy(draft: &mut StackDraft<'_>, args: &AddOptions) -> Result<()> {
+    let (name, before) = (draft.name().to_owned(), draft.compose.text.clone());
+    let compose = &mut draft.compose;
+    let Some(options) = &args.source.follow else {
+        let mut desired = document::data(&compose.tree);
+        remove_rules(&mut desired);
+        document::rewrite(compose, &desired)?;
+        let words = "Unlike the original, it follows nothing. Give it new versions with `windlass app release {}`.";
+        draft
+            .notes
+            .extend((compose.text != before).then(|| Text::fill(words, [name])));
+        return Ok(());
+    };
+    if !compose.services().iter().any(|(_, keys)| is_built(keys)) {
+        let service = args.settings.service.as_deref();
+        draft.notes.push(follow_image(compose, options, service)?);
+        return Ok(());
+    }
+    follow_like_original(draft, options)
+}
+
+fn follow_like_original(draft: &mut StackDraft<'_>, options: &AppFollow) -> Result<()> {
+    let name = draft.name().to_owned();
+    let compose = &mut draft.compose;
+    let repository = compose.source("repository");
+    let repository =
+        repository.context("--follow needs an original whose sources come from Git")?;
+    if GitContext::parse(&repository).is_none() {
+        let url = of_checkout(&draft.session.repo().join(repository))?.url;
+        ensure!(
+            fetch_url(&url).is_some(),
+            "--follow needs an HTTPS or SSH URL without a login"
+        );
+        compose.edit(|text| yaml_edit::set(text, &["x-source", "repository"], &scalar(&url)))?;
+    }
+    let mut rule = inherited_rule(compose, options)?;
+    let token = options.token.as_ref();
+    let stored = token.map(|it| draft.secrets.store("follow_token", it.reveal()));
+    let given = [
+        ("branch", &options.branch),
+        ("token", &stored),
+        ("user", &options.user),
+        ("forge", &options.forge),
+    ];
+    rule.extend(
+        given
+            .into_iter()
+            .filter_map(|(key, it)| Some((key.to_owned(), it.clone()?.into()))),
+    );
+    rule.extend(
+        options
+            .wait_for_ci
+            .then(|| ("wait_for_ci".to_owned(), true.into())),
+    );
+    let has_unread_token = token.is_none() && rule.contains_key("token");
+    compose.edit(|text| yaml_edit::set(text, &[KEY], &document::flow(&rule.into())))?;
+    let rules = follow_rule::of_stack(&name, "compose.yaml", &compose.text)?;
+    for followed in rules.iter().filter_map(FollowRule::branch) {
+        let words = "It starts with the original's version. The worker polls {}, and releases {}.";
+        draft.notes.push(Text::fill(
+            words,
+            [&followed.url, &followed.reference.listed_as()],
+        ));
+        if !has_unread_token {
+            draft.warnings.extend(follow_address::try_as_worker(
+                draft.session,
+                followed,
+                token,
+            )?);
+        }
+    }
+    Ok(())
+}
+
+/// The keys of the original's `x-follow` that still apply.
+fn inherited_rule(compose: &ComposeFile, options: &AppFollow) -> Result<Map<String, Value>> {
+    let mut rule = match yaml_edit::get(&compose.text, &[KEY]) {
+        Some(Value::Object(keys)) => keys,
+        Some(Value::String(branch)) => Map::from_iter([("branch".to_owned(), branch.into())]),
+        _ => Map::new(),
+    };
+    ensure!(
+        options.branch.is_some() || !rule.is_empty(),
+        "the original follows no branch: give --branch"
+    );
+    rule.retain(|key, _| key != "tag" || options.branch.is_none());
+    Ok(rule)
+}
+
+/// Services may have the key through an anchor.
+fn remove_rules(data: &mut Value) {
+    if let Some(keys) = data.as_object_mut() {
+        keys.shift_remove(KEY);
+        keys.values_mut().for_each(remove_rules);
+    }
 }
 
 fn follow_branch(

@@ -6,6 +6,7 @@ pub(super) mod follow;
 mod generated;
 pub(super) mod sharing;
 mod state;
+pub(super) mod twin;
 
 use std::path::Path;
 

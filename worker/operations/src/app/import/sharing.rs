@@ -10,6 +10,7 @@ use windlass_model::model::is_system_path;
 use windlass_model::model::stack::{Mount, Stack, Storage};
 use windlass_report::report::message::Text;
 
+use super::twin::original::has_same_sources;
 use crate::app::compose::file::ComposeFile;
 use crate::app::compose::mounts::WrittenMount;
 use crate::app::derive::StackDraft;
@@ -38,11 +39,12 @@ pub(crate) fn separate(draft: &mut StackDraft<'_>) -> Result<()> {
         }
         if !own.is_empty() {
             let start = Text::fill("The stack {} already uses ", [name]);
-            let end = Text::fill(
-                ", so {} gets its own, which start empty. To share them instead, give --share-storage.",
-                [&ours.name],
-            );
+            let end = Text::fill(", so {} gets its own, which start empty.", [&ours.name]);
             draft.notes.push(start.join(Text::list(own, 10)).join(end));
+        }
+        // A stack of the same application does not get them at all.
+        if has_same_sources(&draft.change, ours, theirs) {
+            continue;
         }
         for variable in same_stores(draft, ours, theirs) {
             let words = "{} is the same as in the stack {}, so both use the same data outside the cluster. Change it with `windlass app env`.";
@@ -163,6 +165,20 @@ fn separate_database(draft: &mut StackDraft<'_>, old: &str) -> Result<()> {
         let text = yaml_edit::set(&text, &["password"], &draft.secrets.name_for("db"))?;
         let text = yaml_edit::remove_key(&text, &[], "name")?;
         change.put(&file, yaml_edit::remove_key(&text, &[], "users")?);
+    }
+    // Further databases, such as Rails's for its cache, have the main one's password.
+    for further in change.below("databases") {
+        let text = change.text(&further).unwrap_or_default();
+        let own = further.strip_prefix(&format!("databases/{old}-"));
+        let own = own.map(|rest| format!("databases/{stack}-{rest}"));
+        if let Some(own) = own.filter(|it| !change.has(it))
+            && yaml_edit::get(&text, &["password"]).as_ref() == Some(&before["password"])
+        {
+            change.put(
+                &own,
+                yaml_edit::set(&text, &["password"], &draft.secrets.name_for("db"))?,
+            );
+        }
     }
     let after = yaml_edit::get(&change.text(&file)?, &[]).unwrap_or_default();
     let reference = |keys: &Value| format!("${{{}}}", keys["password"].as_str().unwrap_or(""));

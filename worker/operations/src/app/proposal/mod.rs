@@ -24,7 +24,7 @@ mod services;
 mod settings;
 mod site_port;
 mod storage;
-mod values;
+pub(crate) mod values;
 mod variables;
 
 use std::collections::BTreeMap;

@@ -14,7 +14,7 @@ const PLACEHOLDER: &str = r"(?i)change.?(me|this|it)|replace|fix.?me|insecure|pl
 const LOCAL_HOST: &str = r"(\.?localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\]|host\.docker\.internal|([\w-]*\.)*(example\.(com|org|net)|(your|my)-?domain\.\w+|[\w-]+\.(example|invalid|localhost|test|tld)))";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum VariableRole {
+pub(crate) enum VariableRole {
     /// The application signs with it, and cannot do without.
     OwnKey,
     /// The application probably signs with it too, but it may be optional.
@@ -33,7 +33,7 @@ pub(super) enum VariableRole {
 }
 
 /// `stack` may begin the name, as in `SHOP_URL`.
-pub(super) fn role(name: &str, stack: &str) -> VariableRole {
+pub(crate) fn role(name: &str, stack: &str) -> VariableRole {
     let name = name.to_ascii_uppercase();
     let prefixes = format!("APP DJANGO FLASK NEXT PHX {}", stack.replace('-', " "));
     let bare = name
@@ -71,7 +71,7 @@ pub(super) fn role(name: &str, stack: &str) -> VariableRole {
 }
 
 /// Whether a word of the name tells of another service.
-pub(super) fn is_foreign(name: &str) -> bool {
+pub(crate) fn is_foreign(name: &str) -> bool {
     has_word(FOREIGN, name)
 }
 
