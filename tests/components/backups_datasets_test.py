@@ -4,10 +4,11 @@ import unittest
 from unittest.mock import patch
 
 import import_paths  # noqa: F401
-from windlass_backups import datasets
+from windlass_backups import cli, datasets
 from windlass_backups.files import live_files
 from windlass_backups.restore import migrations
 from windlass_backups.restore.targets import Target
+from windlass_lib.errors import Failure
 
 HOME = "/var/lib/postgresql"
 MARIADB = {"engine": "mariadb", "data": "/var/lib/mysql"}
@@ -31,9 +32,11 @@ class DataSets(unittest.TestCase):
         """Each name, the folders that are left out, and `!` for a database that is copied in use."""
         patterns = [{"pattern": pattern} for pattern in excluded]
         settings = {"galera": [], "folders": [], "shared_folder": "/shared", "mounts": mounts, "excluded": patterns}
+        settings["members"] = ["a", "b"]
         datasets.restorable.cache_clear()
         self.addCleanup(datasets.restorable.cache_clear)
-        with patch.object(datasets, "settings", lambda: settings):
+        with patch.object(datasets, "settings", lambda: settings), patch.object(cli, "settings", lambda: settings):
+            cli.COMMANDS["check"]()
             return ", ".join(" ".join([found.name, *found.databases]) + "!" * len(found.undumped) for found in datasets.defined())
 
     def test_only_the_data_folder_of_a_dumped_server_is_left_out(self) -> None:
@@ -63,6 +66,20 @@ class DataSets(unittest.TestCase):
     def test_a_volume_and_a_folder_of_one_name_are_both_copied(self) -> None:
         mounts = service("s_data:/a", f"{datasets.STACK_DATA}/s/data:/b")
         self.assertEqual(self.derive(mounts), "volume/s_data@a.volume, volume/s_data@a.folder")
+
+    def test_a_namesake_neither_ends_nor_inherits_an_exclusion(self) -> None:
+        mounts = service("s_data:/a", f"{datasets.STACK_DATA}/s/data:/b")
+        with self.assertRaisesRegex(Failure, "write volume/s_data@a.volume or volume/s_data@a.folder instead"):
+            self.derive(mounts, "volume/s_data")
+        for excluded, expected in (
+            (["volume/s_data@a.folder"], "volume/s_data@a.volume"),
+            (["volume/s_data", "volume/s_data@a.volume"], "volume/s_data@a.folder"),
+            (["volume/s_data@a"], ""),
+            (["volume/s_*"], ""),
+            (["volume/other"], "volume/s_data@a.volume, volume/s_data@a.folder"),
+        ):
+            with self.subTest(excluded):
+                self.assertEqual(self.derive(mounts, *excluded), expected)
 
     def test_exclusions_keep_their_meaning(self) -> None:
         self.assertEqual(self.derive(service("v:/var/lib/mysql", **MARIADB), "mariadb/*"), "volume/v!")

@@ -33,6 +33,7 @@ def _pull_logs() -> None:
 
 
 def _check() -> None:
+    datasets.refuse_ambiguous_exclusions()
     for dataset in datasets.defined():
         if not {*dataset.nodes} <= {*settings()["members"]}:
             advice = "add the node, or use `exclude` if that data needs no backup"

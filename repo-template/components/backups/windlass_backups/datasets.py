@@ -24,6 +24,8 @@ SYSTEM_PATH = re.compile(
 )
 STACK_DATA = "/var/lib/windlass-stacks/data"
 POSTGRES_HOME = "/var/lib/postgresql"
+# The name of a volume or folder that has a namesake of the other kind on its node.
+NAMESAKE = re.compile(r"(?P<on_node>(?P<alone>[^@]+)@.+)\.(folder|volume)")
 # These reveal the server in an unknown image.
 DATA_FOLDERS = {"postgres": rf"{POSTGRES_HOME}(/[\d.]+)?(/(data|docker|main|pgdata))*", "mysql": "/var/lib/mysql"}
 
@@ -144,7 +146,8 @@ def _of_stacks() -> list[Dataset]:
                 services[user].append(mount | {"volume": volume})
     for volume in _named_alike(volumes.values()):
         volume.name += f"@{volume.place[1] or 'shared'}"
-    # The volume `data` and the folder `./data` of one stack.
+    # The volume `data` and the folder `./data` of one stack. Git does not tell which came first, so neither keeps
+    # the name: it might inherit the other's snapshots and exclusion.
     for volume in _named_alike(volumes.values()):
         volume.name += ".folder" if volume.source.startswith("/") else ".volume"
     servers = [server for mounts in services.values() if (server := _server(mounts))]
@@ -152,7 +155,20 @@ def _of_stacks() -> list[Dataset]:
 
 
 def is_excluded(name: str) -> bool:
-    return any(fnmatchcase(name, entry["pattern"]) for entry in settings()["excluded"])
+    # Version 0.7.0 had one name for both namesakes, and accepted them only if it was excluded.
+    names = [name, namesake["on_node"]] if (namesake := NAMESAKE.fullmatch(name)) else [name]
+    return any(fnmatchcase(each, entry["pattern"]) for each in names for entry in settings()["excluded"])
+
+
+def refuse_ambiguous_exclusions() -> None:
+    """An excluded folder that gains a namesake, or such a volume, would otherwise be backed up under its new name."""
+    pairs = defaultdict(list)
+    for dataset in restorable():
+        if namesake := NAMESAKE.fullmatch(dataset.name):
+            pairs[namesake["alone"], namesake["on_node"]].append(dataset.name)
+    for (former, _), names in pairs.items():
+        if len(names) > 1 and is_excluded(former):
+            raise Failure(f"{former} is now a volume and a folder; in `exclude`, write {' or '.join(names)} instead")
 
 
 def postgresql_members() -> list[str]:
