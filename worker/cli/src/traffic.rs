@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, bail};
 use jiff::{Timestamp, ZonedDateTime};
 use windlass_adapters::store::traffic::TrafficStore;
+use windlass_model::snapshot::Snapshot;
 use windlass_operations::component_need::ComponentNeed;
 use windlass_operations::console::Console as _;
 use windlass_report::report::message::Text;
-use windlass_service::traffic::{self, TrafficPeriod};
+use windlass_service::traffic::{self, NoRequestCounter, TrafficPeriod};
 
 use super::Exit;
 use super::session::Session;
@@ -71,11 +72,8 @@ pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Re
     let nodes = session.nodes_to_check(&model)?;
     let observed = session.observe(&nodes, &model).await;
     let summary = traffic::summary(&*nodes, &observed, store.as_ref(), sites, &period).await;
-    if summary.is_err() {
-        let need = ComponentNeed::Key(&["offers", "request_counters"]);
-        need.require(&*session.snapshot(None)?, "haproxy")?;
-    }
-    let summary = summary?;
+    let summary =
+        summary.map_err(|error| explain(error, session.snapshot(None).ok().as_deref()))?;
     let (layout, now) = (session.output.layout(), ZonedDateTime::now());
     let text = || summary.text(named.is_some(), &layout, &now);
     session.output.result(&summary, text)?;
@@ -84,4 +82,34 @@ pub(super) async fn run(session: &Session<'_>, args: &TrafficArgs) -> anyhow::Re
     } else {
         Exit::Findings
     })
+}
+
+/// An outdated `haproxy` is the reason why no node counts requests, but for no other error.
+fn explain(error: anyhow::Error, snapshot: Option<&Snapshot>) -> anyhow::Error {
+    let need = ComponentNeed::Key(&["offers", "request_counters"]);
+    snapshot
+        .filter(|_| error.is::<NoRequestCounter>())
+        .and_then(|snapshot| need.require(snapshot, "haproxy").err())
+        .unwrap_or(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::anyhow;
+
+    use super::*;
+
+    #[test]
+    fn an_outdated_haproxy_hides_no_other_error() {
+        let (old, new) = ("offers: { rules: [] }", "offers: { request_counters: [] }");
+        for (definition, error, expected) in [
+            (old, anyhow!(NoRequestCounter), "a newer version of haproxy"),
+            (new, anyhow!(NoRequestCounter), "no node counts requests"),
+            (old, anyhow!("database is locked"), "database is locked"),
+        ] {
+            let files = [("components/haproxy/component.yaml", definition)];
+            let shown = explain(error, Some(&Snapshot::of_texts("HEAD", files))).to_string();
+            assert!(shown.contains(expected), "{shown}");
+        }
+    }
 }

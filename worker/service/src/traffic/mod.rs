@@ -11,7 +11,7 @@ mod view;
 pub(crate) use edges::{CountingEdge, count};
 pub(crate) use outages::outages;
 pub(crate) use period::stored_traffic;
-pub use period::{TrafficPeriod, sites_named, summary};
+pub use period::{NoRequestCounter, TrafficPeriod, sites_named, summary};
 pub(crate) use releases::{SEARCHED_REPORTS, site_history, site_versions};
 pub use versions::SiteVersions;
 pub use view::stored_alerts;

@@ -21,6 +21,11 @@ use super::view::StoredWatch;
 /// Of a site in a whole period.
 const MOST_ROUTES: usize = 500;
 
+/// Every node has responded, and neither they nor the worker's history count requests.
+#[derive(Debug, thiserror::Error)]
+#[error("no node counts requests: roll out the component haproxy")]
+pub struct NoRequestCounter;
+
 /// Whole slots of the finest resolution that reaches back to its start.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrafficPeriod {
@@ -95,7 +100,7 @@ pub async fn summary(
     ensure!(
         !(edges.is_empty() && counted.is_empty())
             || observed.states().count() < observed.nodes.len(),
-        "no node counts requests: roll out the component haproxy"
+        NoRequestCounter
     );
     let Range { start, end } = period.seconds;
     let rest = edges.iter().map(|edge| {
