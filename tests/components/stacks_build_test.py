@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
 
-from import_paths import COMPONENTS
+from import_paths import COMPONENTS, LIBRARY
 from stacks_fixture import ALL, NODE, Tables
 from windlass_stacks.builds import (
     limits as build_limits,
@@ -47,7 +47,8 @@ class Server(Tables):
             with client:
                 client.sendall(sent)
             with server:
-                return subprocess.check_output([sys.executable, "-Bc", LAUNCH, launcher, verb], stdin=server, timeout=60)
+                command = [sys.executable, "-Bc", LAUNCH, launcher, verb]
+                return subprocess.check_output(command, stdin=server, cwd=LIBRARY, timeout=60)
 
         rows = [
             ("a probe of the port", "serve-images", b"", b""),

@@ -21,6 +21,12 @@ swap() { # renames what was brought over what is there: each file is the old or 
 	with_paths "$emptied" rm -df
 }
 
+# Programs share this lock while they load their modules (windlass_lib/loading.py), so none gets old and new ones.
+replace_files() { # replace_files LIST: swaps, and removes the files of LIST. A program that hangs only delays it
+	flock -w 10 7
+	swap && each "$1" rm -f
+} 7<"$root"
+
 move_up() { ! exists "$1" || with_paths "$*" mv -f -t "$dir/"; }
 
 drop_brought() { # what an activation left that never began to change anything

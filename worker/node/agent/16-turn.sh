@@ -76,7 +76,7 @@ reserve() { # the old files once more, in whole blocks, and something for notes
 change_files() {
 	[ ! -s "$at/new-dirs" ] || cat "$at/new-dirs" >>"$root/dirs" || return 1
 	[ ! -d "$at/serials" ] || cp -R "$at/serials/." "$root/serials/" || return 1
-	sync -f "$root" && swap && each "$scratch/remove" rm -f || return 1
+	sync -f "$root" && replace_files "$scratch/remove" || return 1
 	[ ! -s "$scratch/remove" ] || drop_empty_dirs
 	release_links && to_disk
 }

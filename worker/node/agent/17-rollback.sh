@@ -98,8 +98,7 @@ put_back() {
 	bring "$at/bound" "$scratch/old" || return 1
 	sed 's,/[^/]*$,,' "$scratch/change" | sort -u >"$scratch/dirs"
 	to_disk
-	swap || return 1
-	xargs -r rm -f <"$at/absent" || return 1
+	replace_files "$at/absent" || return 1
 	drop_empty_dirs
 	to_disk
 }
