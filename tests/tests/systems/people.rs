@@ -17,9 +17,25 @@ fn login(node: &Node, user: &str, command: &str) -> Result<String> {
 fn people_kernel_settings_and_logins_are_as_the_definitions_say() -> Result<()> {
     let lab = Lab::boot(&LabSpec::only(&["vps1"]))?;
     let cluster = without_services(&lab)?;
+    assert!(notifications(&cluster)?.is_null(), "nothing runs yet");
     roll(&cluster)?;
+    status_reports_that_no_worker_watches_the_only_node(&cluster)?;
     only_valid_users_and_settings_take_effect(&lab, &cluster)?;
     groups_and_a_shell_are_taken_back_and_those_given_by_hand_stay(&cluster, lab.node("vps1"))
+}
+
+fn notifications(cluster: &Cluster) -> Result<serde_json::Value> {
+    let status = cluster.says(&["status", "--format", "json"])?.json()?;
+    Ok(status["notifications"].clone())
+}
+
+fn status_reports_that_no_worker_watches_the_only_node(cluster: &Cluster) -> Result<()> {
+    let warning = "Nobody would be notified if the node failed";
+    cluster.says(&["status"])?.names(&[warning]);
+    let coverage = notifications(cluster)?;
+    assert_eq!(coverage["alerts"], false);
+    assert!(coverage["worker_failure"].is_null(), "{coverage}");
+    Ok(())
 }
 
 fn only_valid_users_and_settings_take_effect(lab: &Lab, cluster: &Cluster) -> Result<()> {

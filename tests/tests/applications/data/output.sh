@@ -11,10 +11,25 @@ lacks() {
 }
 finds() { shows windlass app logs shop "${@:2}" && [[ $said == *"$1"* ]]; }
 set_key() { printf %s "$1" | windlass secret set key; }
-# say SERVICE ARGUMENT...: the output of say.sh becomes that of the service's container on vps2.
-say() { on vps2 "windlass-stacks exec shop $1 sh -c 'sh /say.sh ${*:2} >/proc/1/fd/1 2>/proc/1/fd/2'" </dev/null; }
-# lost COMMAND: the bytes that a reader misses if it pauses for longer than Docker waits after the end of fill.sh.
-lost() { on vps2 "received=\$($1 sh /fill.sh 2>printed | { head -c 1; sleep 10; cat; } | wc -c); echo \$((\$(cat printed) - received))" </dev/null; }
+# say_part SERVICE LABEL BYTES PART: the output of say.sh becomes that of the service's container on vps2.
+say_part() { on vps2 "windlass-stacks exec shop $1 sh -c 'sh /say.sh ${*:2} >/proc/1/fd/1 2>/proc/1/fd/2'" </dev/null; }
+is_logged() { on vps2 "docker logs \$(docker ps -qf label=windlass.service=$1) 2>&1 | grep -aqF '$2'" </dev/null; }
+# say SERVICE LABEL BYTES: each part follows once Docker has stored the previous one. A terminal has only one stream.
+say() {
+    say_part "$@" start
+    if [ "$1" != terminal ]; then
+        eventually is_logged "$1" "$2"
+        say_part "$@" between
+        eventually is_logged "$1" "between $2"
+    fi
+    say_part "$@" end
+}
+# lost COMMAND: the bytes that a reader misses if it pauses until fill.sh has ended. The number arrives only if the relay
+# takes the rest of the output. Otherwise the pause times out, long after Docker has discarded that rest.
+lost() {
+    local pause="timeout 30 sh -c 'until [ -s printed ]; do sleep 0.1; done'"
+    on vps2 "received=\$($1 sh /fill.sh 2>printed | { head -c 1; $pause || true; cat; } | wc -c); echo \$((\$(cat printed) - received))" </dev/null
+}
 
 set_up 'deadline: 60s'
 image postgres postgres:15 'USER postgres' 'CMD ["/start"]' 'VOLUME /var/lib/postgresql/data'
@@ -41,10 +56,14 @@ volumes: { pg: {} }
 x-secrets: [password]
 END
 cat >stacks/shop/say.sh <<'END'
-# LABEL BYTES: Docker cuts the line so many bytes into the secret, and standard error gets a line between the parts.
-printf "%$((16384 - $2 - ${#1} - 1))s%s %s" '' "$1" "$KEY"
-[ -t 1 ] || { sleep 1; echo "between $1" >&2; sleep 1; }
-printf ' \033[31mОшибка\033[0m:\tdisk full\n'
+# LABEL BYTES [PART]: Docker cuts the line so many bytes into the secret, and standard error gets a line between the parts.
+for part in ${3:-start between end}; do
+    case $part in
+    start) printf "%$((16384 - $2 - ${#1} - 1))s%s %s" '' "$1" "$KEY" ;;
+    between) echo "between $1" >&2 ;;
+    end) printf ' \033[31mОшибка\033[0m:\tdisk full\n' ;;
+    esac
+done
 END
 cat >stacks/shop/fill.sh <<'END'
 # Prints until its output is full, and then ends with the number of bytes on standard error.
