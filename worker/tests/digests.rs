@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
 use jiff::Timestamp;
-use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
+use windlass_engine::observed::{NodeObservation, Observed};
 use windlass_engine::plan::{self, Input, Outline};
 use windlass_model::acme;
 use windlass_model::ids::Digest;
@@ -107,24 +107,7 @@ fn with_every_key() -> Files {
 
 /// Under this digest the nodes store that the roll went back.
 fn quarantine(model: &Model, components: &Components, bundle: &Bundle) -> Digest {
-    let empty = NodeState {
-        boot_id: "boot".to_owned(),
-        clock: 0,
-        cluster: None,
-        fence: 0,
-        holder: String::new(),
-        current: None,
-        previous: None,
-        latest_turn: None,
-        drift: BTreeMap::new(),
-        standing: None,
-        rolled_back: Vec::new(),
-        components: BTreeMap::new(),
-        failed: Vec::new(),
-        rolling_task: None,
-        addresses: HeldAddresses::default(),
-    };
-    let empty = NodeObservation::State(Box::new(empty));
+    let empty = NodeObservation::State(Box::default());
     let nodes = bundle.releases.keys();
     let observed = Observed {
         nodes: nodes.map(|node| (node.clone(), empty.clone())).collect(),

@@ -10,7 +10,7 @@ use windlass_model::gate::Probe;
 use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
 use windlass_model::release::{NewerFormat, ReleaseComponent, ReleaseMeta};
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeState {
     /// Changes with every boot.
     pub boot_id: String,

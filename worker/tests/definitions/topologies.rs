@@ -11,7 +11,7 @@ use std::net::{IpAddr, SocketAddr};
 use jiff::Timestamp;
 use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
-use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
+use windlass_engine::observed::{NodeObservation, NodeState, Observed};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{self, Input, InstanceChecks, Inventory, Outline, Plan};
 use windlass_engine::roll::{JournalEntry, RollEvent, RollState, RollStep, TurnAction, next};
@@ -210,21 +210,10 @@ impl Machines<'_> {
 
 pub(crate) fn holding(release: &Release, now: Timestamp) -> NodeObservation {
     NodeObservation::State(Box::new(NodeState {
-        boot_id: String::new(),
         clock: now.as_second(),
         cluster: Some(release.meta.cluster.clone()),
-        fence: 0,
-        holder: String::new(),
         current: Some(release.meta.clone()),
-        previous: None,
-        latest_turn: None,
-        standing: None,
-        drift: BTreeMap::new(),
-        rolled_back: Vec::new(),
-        failed: Vec::new(),
-        addresses: HeldAddresses::default(),
-        components: BTreeMap::new(),
-        rolling_task: None,
+        ..NodeState::default()
     }))
 }
 

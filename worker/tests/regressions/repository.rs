@@ -206,22 +206,14 @@ fn running(release: &Release, model: &Model) -> NodeObservation {
         .filter_map(|network| model::held_address(node, network));
     NodeObservation::State(Box::new(NodeState {
         boot_id: "boot".to_owned(),
-        clock: 0,
         cluster: Some(release.meta.cluster.clone()),
         fence: 1,
         holder: "worker".to_owned(),
         current: Some(release.meta.clone()),
-        previous: None,
-        latest_turn: None,
-        drift: BTreeMap::new(),
-        standing: None,
-        rolled_back: Vec::new(),
-        components: BTreeMap::new(),
-        failed: Vec::new(),
-        rolling_task: None,
         addresses: HeldAddresses {
             all: held.collect(),
             ..HeldAddresses::default()
         },
+        ..NodeState::default()
     }))
 }

@@ -20,7 +20,7 @@ use windlass_adapters::git::remote::{GitCredentials, Remote};
 use windlass_adapters::git::source::GitSource;
 use windlass_adapters::ports::{NodeError, NodeReader};
 use windlass_adapters::secrets::Directories;
-use windlass_engine::observed::{HeldAddresses, NodeState};
+use windlass_engine::observed::NodeState;
 use windlass_model::ids::{NodeName, NodePath};
 use windlass_model::model::Model;
 use windlass_model::release::{Bundle, Release};
@@ -79,15 +79,7 @@ impl NodeReader for Nodes {
             fence: 1,
             holder: "worker".to_owned(),
             current: Some(release.meta),
-            previous: None,
-            latest_turn: None,
-            drift: BTreeMap::new(),
-            standing: None,
-            rolled_back: Vec::new(),
-            components: BTreeMap::new(),
-            failed: Vec::new(),
-            addresses: HeldAddresses::default(),
-            rolling_task: None,
+            ..NodeState::default()
         })
     }
 

@@ -15,7 +15,7 @@ use windlass_model::release::{
 use windlass_model::stored::release_digest;
 
 use super::{Adopt, Input, InstanceChecks, Inventory, Outline, Plan, RollbackCount, make};
-use crate::observed::{HeldAddresses, NodeObservation, NodeState, Observed, StateReply};
+use crate::observed::{NodeObservation, NodeState, Observed, StateReply};
 
 pub fn node(name: &str) -> NodeName {
     name.parse().unwrap()
@@ -163,15 +163,7 @@ pub fn state(current: Option<&Release>) -> NodeState {
         fence: 6,
         holder: "worker".to_owned(),
         current: current.map(|release| release.meta.clone()),
-        previous: None,
-        latest_turn: None,
-        drift: BTreeMap::new(),
-        standing: None,
-        addresses: HeldAddresses::default(),
-        rolled_back: Vec::new(),
-        components: BTreeMap::new(),
-        failed: Vec::new(),
-        rolling_task: None,
+        ..NodeState::default()
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_engine::observed::{HeldAddresses, NodeObservation, NodeState, Observed};
+use windlass_engine::observed::{NodeObservation, NodeState, Observed};
 use windlass_engine::plan::{self, Inventory, Outline, Plan};
 use windlass_model::collect::CollectMap as _;
 use windlass_model::release::Release;
@@ -46,20 +46,9 @@ pub fn plan(base: &RenderedCommit, head: &RenderedCommit, subject: &str) -> Plan
 
 fn assumed_state(release: &Release, now: Timestamp) -> NodeState {
     NodeState {
-        boot_id: String::new(),
         clock: now.as_second(),
         cluster: Some(release.meta.cluster.clone()),
-        fence: 0,
-        holder: String::new(),
         current: Some(release.meta.clone()),
-        previous: None,
-        latest_turn: None,
-        standing: None,
-        drift: BTreeMap::new(),
-        rolled_back: Vec::new(),
-        components: BTreeMap::new(),
-        failed: Vec::new(),
-        addresses: HeldAddresses::default(),
-        rolling_task: None,
+        ..NodeState::default()
     }
 }

@@ -35,7 +35,7 @@ mod trials;
 pub(crate) mod turns;
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use driver::Driver;
 pub use journal::{Journal, StoreJournal};

@@ -2,29 +2,27 @@
 //! `slow` once the test says that the service has started.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
-use tokio::io::DuplexStream;
 use windlass_adapters::ports::{
     CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter, Prober,
 };
 use windlass_engine::members::MembershipStep;
 use windlass_engine::observed::{
-    ComponentState, Found, HeldAddresses, NodeState, StateReply, TurnRecord, TurnRecordPhase,
+    ComponentState, Found, NodeState, StateReply, TurnRecord, TurnRecordPhase,
 };
 use windlass_engine::plan::Turn;
 use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 use windlass_model::gate::{Gate, ProbeResult};
-use windlass_model::ids::{ClusterName, ComponentName, Digest, NodeName, NodePath};
-use windlass_model::model::{JumpedAddress, Model};
+use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
+use windlass_model::model::Model;
 use windlass_model::release::{Questions, Release, ReleaseComponent, ReleaseMeta};
 
 use crate::deploy::fleet::Fleet;
+use crate::roll::tests::no_connections::no_connections;
 
 #[derive(Default)]
 struct Node {
@@ -240,19 +238,14 @@ impl NodeReader for Memory {
         self.on(name, |node| NodeState {
             boot_id: "boot".to_owned(),
             clock: jiff::Timestamp::now().as_second(),
-            cluster: None::<ClusterName>,
             fence: node.fence,
             holder: node.holder.clone(),
             current: node.current.clone(),
-            previous: None,
             latest_turn: node.latest_turn.clone(),
-            drift: BTreeMap::new(),
-            standing: None,
             rolled_back: node.rolled_back.clone(),
             components: node.components.clone(),
             failed: node.failed.clone(),
-            addresses: HeldAddresses::default(),
-            rolling_task: None,
+            ..NodeState::default()
         })
     }
 
@@ -439,21 +432,7 @@ impl NodeWriter for Memory {
         })
     }
 
-    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
-        None
-    }
-
-    async fn log_in(&self, _: &NodeName) {}
-
-    async fn disconnect(&self, _: &NodeName) {}
-
-    async fn feed(&self, _: &NodeName, _: &str, _: &[&str], _: Option<File>) -> io::Result<String> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    async fn connect(&self, name: &NodeName, _: SocketAddr) -> Result<DuplexStream, String> {
-        Err(format!("{name} relays no connections"))
-    }
+    no_connections!();
 
     async fn member_state(
         &self,

@@ -4,12 +4,9 @@
 mod deferred;
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use futures_util::future::BoxFuture;
-use tokio::io::DuplexStream;
 use tokio::sync::Notify;
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader};
 use windlass_engine::members::MembershipStep;
@@ -19,10 +16,10 @@ use windlass_engine::plan::fixtures::{self, member, node};
 use windlass_engine::regression::{ProbeAnswer, ProbeQuery};
 use windlass_model::gate::{Gate, ProbeResult};
 use windlass_model::ids::{Digest, NodePath};
-use windlass_model::model::JumpedAddress;
 use windlass_model::release::{Questions, Release, ReleaseComponent};
 
 use super::*;
+use crate::roll::tests::no_connections::no_connections;
 
 /// `index` needs `broker`.
 const COMPONENTS: [&str; 3] = ["broker", "cache", "index"];
@@ -348,19 +345,5 @@ impl NodeWriter for World {
         unreachable!()
     }
 
-    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
-        None
-    }
-
-    async fn log_in(&self, _: &NodeName) {}
-
-    async fn disconnect(&self, _: &NodeName) {}
-
-    async fn feed(&self, _: &NodeName, _: &str, _: &[&str], _: Option<File>) -> io::Result<String> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    async fn connect(&self, name: &NodeName, _: SocketAddr) -> Result<DuplexStream, String> {
-        Err(format!("{name} relays no connections"))
-    }
+    no_connections!();
 }

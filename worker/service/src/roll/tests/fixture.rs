@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use tokio::sync::SetOnce;
 use tokio_util::sync::CancellationToken;
 use windlass_adapters::store::{Store, StoreError};
-use windlass_engine::observed::{HeldAddresses, NodeState, TurnRecordPhase};
+use windlass_engine::observed::{NodeState, TurnRecordPhase};
 use windlass_engine::outcome::Outcome;
 use windlass_engine::plan::{KnownGates, Plan, PostponedSoaks, Timing, Turn};
 use windlass_engine::roll::JournalEntry;
@@ -195,21 +195,10 @@ impl RollFixture {
     pub(super) fn new(broken: Option<&str>) -> Self {
         let state = |name: &&str| {
             let state = NodeState {
-                boot_id: String::new(),
-                clock: 0,
                 cluster: Some(cluster()),
                 fence: 6,
-                holder: String::new(),
                 current: Some(release(name, "old").meta),
-                previous: None,
-                latest_turn: None,
-                drift: BTreeMap::new(),
-                standing: None,
-                rolled_back: Vec::new(),
-                components: BTreeMap::new(),
-                failed: Vec::new(),
-                addresses: HeldAddresses::default(),
-                rolling_task: None,
+                ..NodeState::default()
             };
             (node(name), state)
         };

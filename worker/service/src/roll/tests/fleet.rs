@@ -3,12 +3,8 @@
 //! a fault by the number of the call.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io;
-use std::net::{IpAddr, SocketAddr};
 
 use parking_lot::{Mutex, MutexGuard};
-use tokio::io::DuplexStream;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep};
 use windlass_adapters::ports::{CheckOutput, Claimed, Fence, NodeError, NodeReader, NodeWriter};
@@ -18,9 +14,9 @@ use windlass_engine::observed::{
 };
 use windlass_engine::plan::Turn;
 use windlass_model::ids::{ComponentName, Digest, NodeName, NodePath};
-use windlass_model::model::JumpedAddress;
 use windlass_model::release::{ApplicationRoll, Questions, Release, ReleaseComponent};
 
+use super::no_connections::no_connections;
 use super::node::{Fault, Node, failed, fenced, mine, refused, unreachable};
 use crate::roll::outage_watch::UPTIME;
 
@@ -442,21 +438,7 @@ impl NodeWriter for Fleet {
         Ok(((seconds < limit).then_some(1), String::new()))
     }
 
-    fn jumped(&self, _: IpAddr) -> Option<&JumpedAddress> {
-        None
-    }
-
-    async fn log_in(&self, _: &NodeName) {}
-
-    async fn disconnect(&self, _: &NodeName) {}
-
-    async fn feed(&self, _: &NodeName, _: &str, _: &[&str], _: Option<File>) -> io::Result<String> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    async fn connect(&self, name: &NodeName, _: SocketAddr) -> Result<DuplexStream, String> {
-        Err(format!("{name} relays no connections"))
-    }
+    no_connections!();
 
     async fn member_state(
         &self,

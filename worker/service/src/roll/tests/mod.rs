@@ -5,6 +5,7 @@ mod applications;
 mod faults;
 mod fixture;
 mod fleet;
+pub(crate) mod no_connections;
 mod node;
 mod outages;
 mod probes;
