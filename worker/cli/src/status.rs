@@ -151,16 +151,9 @@ pub(super) async fn run(session: &Session<'_>, args: &StatusArgs) -> anyhow::Res
     }
     let messages = status::with_alerts(&facts, &alerts);
     let running = releases::running(session, &model, &status.observed, &status.applications);
-    let running = Box::pin(running).await;
+    let shown = (&messages[..], Box::pin(running).await);
     session.output.result(&status, || {
-        text(
-            session,
-            args,
-            (&messages, running),
-            &facts,
-            &status,
-            &health,
-        )
+        text(session, args, shown, &facts, &status, &health)
     })?;
     mention_single_points(session, rolled.as_deref());
     mention_backups(session, shortfall);

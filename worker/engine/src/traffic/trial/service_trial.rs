@@ -162,7 +162,7 @@ impl ServiceTrial {
                 self.failed_at.insert(route, at);
             }
         }
-        round.spent_at = round.spent_at.or(is_spent.then_some(at));
+        round.spent_at = round.spent_at.or_else(|| is_spent.then_some(at));
     }
 
     pub(super) fn begin_round(&mut self, at: u32, budget: u64) {

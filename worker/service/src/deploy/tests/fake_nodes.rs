@@ -472,7 +472,7 @@ impl Fleet for Memory {
     type Nodes = Self;
     type Prober = Self;
 
-    fn nodes(&self, _: &Model) -> io::Result<Self> {
+    fn nodes(&self, _: &Model) -> std::io::Result<Self> {
         Ok(self.clone())
     }
 
