@@ -26,10 +26,15 @@ POLICY = Policy(20, ["/hooks"])
 class Choices(Tables):
     def test_which_old_container_stays(self) -> None:
         with_volume = service("web", "published", mounts=[volume("uploads")])
+        with_port = service("web", "published", ports=[{"protocol": "tcp", "published": 9001, "target": 80}])
+        twin = handover_plan.successor(built(with_port), "shop_web_vps1")
+        front, waiting = replace(service("front", "published"), needs=["web"]), replace(WORKER, needs=["web"])
         rows = [
-            ("published", WEB, built(WEB), built(WEB), True),
-            ("internal", WORKER, built(WORKER), built(WORKER), False),
-            ("its storage changes", with_volume, built(WEB), built(with_volume), False),
+            ("published", with_port, shop(with_port, waiting), twin, built(with_port), True),
+            ("internal", WORKER, shop(WORKER), built(WORKER), built(WORKER), False),
+            ("its storage changes", with_volume, shop(with_volume), built(WEB), built(with_volume), False),
+            ("it loses a port", WEB, shop(WEB), twin, built(WEB), False),
+            ("another published service calls it", WEB, shop(WEB, front), built(WEB), built(WEB), False),
         ]
         self.check(trial_plan.can_keep, rows)
 

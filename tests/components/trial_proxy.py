@@ -10,6 +10,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from unittest.mock import patch
 
 import import_paths  # noqa: F401
 from edge_fixture import COMPONENT, EdgeCase, isolate, lab_haproxy
@@ -44,7 +45,7 @@ class Container(ThreadingHTTPServer):
 
 
 class Handler(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
+    protocol_version, closes = "HTTP/1.1", True
 
     def do_GET(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -55,8 +56,9 @@ class Handler(BaseHTTPRequestHandler):
             self.wfile.write(f"HTTP/1.1 101 X\r\nConnection: upgrade\r\nUpgrade: websocket\r\n{accept}\r\n\r\n".encode())
             self.wfile.write(self.rfile.read(4))
         elif status:
-            self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Length: 3\r\n\r\n{self.server.name}".encode())
-        self.close_connection = True
+            closing = "Connection: close\r\n" * self.closes
+            self.wfile.write(f"HTTP/1.1 {status} X\r\n{closing}Content-Length: 3\r\n\r\n{self.server.name}".encode())
+        self.close_connection |= self.closes
 
     do_POST = do_GET
 
@@ -139,6 +141,43 @@ class Trials(EdgeCase):
         self.until(lambda: sum(order.done() for order in orders) == 95)
         self.assertEqual({order.result() for order in orders if order.done()}, {"200 old"})
         self.until(lambda: "row new shop POST /orders/* 0 0 0 5 5" in self.tell("report"))
+
+    def test_a_container_that_answers_nothing_more_gets_two_budgets(self):
+        self.tell("grant 5")
+        paths = [f"/{name}" for name in "abcdefghijklmno"] * 8
+        self.assertEqual(set(self.pool.map(ask, paths)), {"200 new"})
+        self.new.fault = self.hang
+        blocked = [self.pool.submit(ask, path) for path in paths]
+        self.until(lambda: sum(request.done() for request in blocked) == len(paths) - 10)
+
+    def test_a_slow_route_delays_no_other(self):
+        self.new.fault = lambda path: self.hang(path) if path == "/poll" else 200
+        self.tell("grant 5")
+        for _ in range(9):
+            self.pool.submit(ask, "/poll")
+        self.until(lambda: len(self.new.seen) == 5)
+        self.assertEqual(ask("/"), "200 new")
+
+    def test_without_a_worker_visitors_leave_an_old_container_that_fails_where_the_new_one_did_not(self):
+        self.tell("grant 2")
+        self.new.fault = lambda path: 200 if path == "/stock" else 500
+        self.old.fault = lambda _: 500
+        answers = [ask(path) for path in ("/stock", *["/scanned"] * 6, "/stock", "/stock", "/stock")]
+        self.assertEqual(answers, ["200 new", *["500 new"] * 2, *["500 old"] * 6, "200 new"])
+
+    def test_a_busy_edge_keeps_its_connections(self):
+        def visit(_):
+            connection, opened = http.client.HTTPConnection("127.0.0.1", PORT, timeout=20), 0
+            for _ in range(300):
+                opened += not connection.sock
+                connection.request("POST", "/orders/7")
+                self.assertEqual(connection.getresponse().read(), b"new")
+            connection.close()
+            return opened
+
+        self.tell("grant 5")
+        with patch.object(Handler, "closes", False):
+            self.assertLess(sum(self.pool.map(visit, range(8))), 1200)
 
     def test_a_request_that_is_given_up_has_failed(self):
         self.new.fault = self.hang

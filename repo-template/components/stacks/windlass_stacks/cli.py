@@ -17,7 +17,7 @@ from .database import move as database_move
 from .database.plan import Request
 from .definitions import health_paths, load, load_all
 from .errors import RetryLater, StepError
-from .handover import addresses, drain, instances, retire
+from .handover import addresses, drain, instances
 from .keep import alerts, keep, recover, saved, sharing
 from .log_archive import archive, release_secrets, search_plan, show as log_show
 from .move import move
@@ -186,7 +186,7 @@ def _run(arguments: argparse.Namespace) -> int:
                 consent.give(arguments.stack, keep.refusal_keys(), alerts.to_accept(arguments.stack))
         case "end-trials":
             with lock.exclusive():
-                retire.end_trials(load_all(), spares.expired() if arguments.expired else spares.kept())
+                deploy.end_trials(load_all(), arguments.expired)
         case "save-ended":
             saved.save_ended()
         case "stop-and-save":

@@ -112,12 +112,13 @@ def _create(update: Update, old: Json, stacks: list[Stack]) -> Json:
 
 def _take_over(update: Update, old: Json, new: Json, stacks: list[Stack], plan_for: PlanFor) -> None:
     service, neighbours = update.service, address_plan.neighbours(update.service, stacks)
-    order = trial_order.current() if trial_plan.can_keep(service, old["Spec"], new["Spec"]) else None
+    stack = _stack_of(service, stacks)
+    order = trial_order.current() if trial_plan.can_keep(service, stack, old["Spec"], new["Spec"]) else None
     later = EarlyStarts(order, [name for name in order.later if name in service.nodes], plan_for) if order else None
     startup = Startup(service, old, new, bool(neighbours))
     healthy_at, has_switched = None, False
     try:
-        if later and not trial_plan.may_migrate_itself(service, _stack_of(service, stacks)):
+        if later and not trial_plan.may_migrate_itself(service, stack):
             later.begin()
         # Visitors are waiting for the container that has served them until a moment ago.
         if not is_rollback() or trial_proxy.name_of(service) not in spares.kept():
@@ -204,7 +205,7 @@ def start_early(wanted: Json, order: Order) -> None:
         for service in (other for stack in stacks for other in stack.active if (stack.name, other.name) == name_of(wanted)):
             update = Update(service, wanted, services.deployed(wanted["Name"]), node().name)
             old = _predecessor(update)
-            if old and trial_plan.can_keep(service, old["Spec"], wanted) and not wanted_spare(update):
+            if old and trial_plan.can_keep(service, _stack_of(service, stacks), old["Spec"], wanted) and not wanted_spare(update):
                 _stand_by(update, old, order, stacks)
 
 
@@ -220,3 +221,4 @@ def _stand_by(update: Update, old: Json, order: Order, stacks: list[Stack]) -> N
     finally:
         if not is_ready:
             retire.tidy(service, update.name, stacks)
+            crashes.settle(update.name, service.stack)

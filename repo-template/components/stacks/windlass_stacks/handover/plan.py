@@ -52,11 +52,14 @@ def successor(wanted: Json, active_name: str) -> Json:
     return twin
 
 
+def published_ports(spec: Json) -> set[int]:
+    bound = {port["PublishedPort"] for port in spec.get("EndpointSpec", {}).get("Ports", []) if "PublishedPort" in port}
+    return bound | {published for published, _ in json.loads(container_of(spec).get("Labels", {}).get(PORTS, "[]"))}
+
+
 def added_ports(service: Service, old: Json) -> set[int]:
     """The published ports that the deployed specification lacks."""
-    bound = {port.get("PublishedPort") for port in old.get("EndpointSpec", {}).get("Ports", [])}
-    redirected = {published for published, _ in json.loads(container_of(old).get("Labels", {}).get(PORTS, "[]"))}
-    return service.tcp_ports - bound - redirected
+    return service.tcp_ports - published_ports(old)
 
 
 def can_run_twice(service: Service, is_planned_for_here: bool) -> bool:

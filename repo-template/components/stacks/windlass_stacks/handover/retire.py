@@ -26,11 +26,13 @@ def tidy(service: Service, name: str, stacks: list[Stack], has_served: bool = Fa
     """Also ends the service's trial. `has_served`: the one on standby has had visitors since the guards looked."""
     is_here = service.kind == "published" and name == service.swarm_name(node().name)
     was_kept = is_here and trial_proxy.name_of(service) in spares.kept()
+    # Without quorum this fails, and the proxy stays.
+    on_standby = services.pair(name)[1:]
     if proxy := trial_proxy.find(trial_proxy.name_of(service)) if is_here else None:
         trial_proxy.forget(proxy)
         ports.steer()
         trial_proxy.stop(proxy)
-    for spare in services.pair(name)[1:]:
+    for spare in on_standby:
         _remove(service, spare, stacks, has_served or was_kept, was_kept)
         if service.kind != "published":
             # Another node may switch it next.
@@ -85,14 +87,14 @@ def reopen(service: Service) -> None:
     time.sleep(node().vars.notice)
 
 
-def _kept(stacks: list[Stack], names: list[str]) -> list[Service]:
+def kept_services(stacks: list[Stack], names: list[str]) -> list[Service]:
     published = (service for stack in stacks for service in stack.services if service.kind == "published")
     return [service for service in published if trial_proxy.name_of(service) in names and service.may_run_here]
 
 
 def end_trials(stacks: list[Stack], names: list[str]) -> None:
     """Leaves one container of each of these services."""
-    for service in _kept(stacks, names):
+    for service in kept_services(stacks, names):
         tidy(service, service.swarm_name(node().name), stacks)
     # These services have left the node, with both their containers.
     for name in {*names} & {*spares.kept()}:
@@ -105,7 +107,8 @@ def end_trials(stacks: list[Stack], names: list[str]) -> None:
 def drop_spares(stacks: list[Stack], unless_ample: bool = False) -> bool:
     """Frees the memory of the kept containers, so that keeping them refuses no release. Returns whether there were any."""
     with _dropping:
-        kept = _kept(stacks, spares.kept())
+        # A rollback is about to return to them.
+        kept = [] if is_rollback() else kept_services(stacks, spares.kept())
         found = [spare for service in kept for spare in services.pair(service.swarm_name(node().name))[1:]]
         if not found or (unless_ample and handover_plan.can_afford([memory.measure(spare["ID"]) for spare in found])):
             return False

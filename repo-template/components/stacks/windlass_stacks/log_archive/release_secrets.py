@@ -17,8 +17,8 @@ def remember(stacks: list[Stack], tells_others: bool) -> None:
 
 
 def _share(stack: Stack) -> dict[str, str]:
-    """Swarm can start a container on a node that a failed roll never reaches. A node that is down starts none."""
-    others = {name for service in stack.services if not service.is_bound for name in service.nodes} - {node().name}
+    """A container can start on a node that a failed roll never reaches. A node that is down starts none."""
+    others = {name for service in stack.services for name in service.nodes} - {node().name}
     names = archive.unshared_secrets(stack.name) if others else {}
     with ThreadPoolExecutor() as pool:
         list(pool.map(lambda other: _tell(other, stack.name, names), others if names else ()))

@@ -27,6 +27,7 @@ from ..move import guard as move_guard
 from ..status import logs
 from ..storage import consent, guard, volumes
 from ..swarm import helpers, job_history, jobs, records, services, spec
+from ..trial import proxy as trial_proxy, spares
 from . import new_machine, plan as roll_plan, retention, stopping, update_plan, updates, worker_plan
 from .plan import Chore, Deploy, DeployElsewhere, DeployTogether, Provide, Step, Switch, Verify
 from .update_plan import Action, Update
@@ -179,6 +180,17 @@ def prune(stacks: list[Stack]) -> None:
     if records.newest_first(consent.ACCEPTED):
         planned = _plan(stacks, stacks)
         consent.keep_only([*guard.losses(planned), *guard.unmounted(planned)])
+
+
+def end_trials(stacks: list[Stack], only_expired: bool) -> None:
+    """After the roll. A container to which a deferred rollback has yet to return stays, and so do its visitors."""
+    names = spares.expired() if only_expired else spares.kept()
+    kept = retire.kept_services(stacks, names)
+    wanted = {trial_proxy.name_of(service) for service in kept if handover.wanted_spare(updates.plan(service))}
+    retire.end_trials(stacks, [name for name in names if name not in wanted])
+    # Another roll may be about to use them by then.
+    if not only_expired and not _nodes_behind(stacks):
+        _remove_unused(stacks)
 
 
 def _require_instances(stack: Stack) -> None:
@@ -340,6 +352,10 @@ def _remove_strays(stacks: list[Stack]) -> None:
         else:
             services.remove(stray)
             records.drop("unverified", services.usual_name(stray))
+    _remove_unused(stacks)
+
+
+def _remove_unused(stacks: list[Stack]) -> None:
     for kind in ("secrets", "configs"):
         for found in docker.find(kind, label=spec.STACK):
             docker.remove_unused(f"/{kind}/{found['ID']}")

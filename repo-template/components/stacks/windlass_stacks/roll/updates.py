@@ -10,7 +10,7 @@ from windlass_lib.docker import Json
 
 from .. import progress
 from ..database import guard as database_guard, passwords
-from ..definitions import REBUILDING, Service, Stack, is_rollback, node, version_of
+from ..definitions import REBUILDING, Service, Stack, node, version_of
 from ..diagnosis import first_release
 from ..errors import RetryLater
 from ..handover import handover, instances, retire
@@ -147,9 +147,7 @@ def carry_out(update: Update, stacks: list[Stack], verify_later: bool = False) -
 
 
 def _make_room(stacks: list[Stack]) -> None:
-    # A rollback returns to the kept containers.
-    if not is_rollback():
-        retire.drop_spares(stacks, unless_ample=True)
+    retire.drop_spares(stacks, unless_ample=True)
     retire.await_removed(stacks)
 
 

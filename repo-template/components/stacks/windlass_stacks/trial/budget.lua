@@ -1,10 +1,12 @@
 -- Written by Windlass (component stacks). Changes made here are drift.
 --
 -- Sends each request to the new container until its failures have spent a budget, and from then on to the old one.
--- Only the worker grants another budget. It decides from the counts that `trial report` prints.
+-- The worker grants further budgets. It decides from the counts that `trial report` prints.
 
 -- Seconds: after which a request hangs, after which one that is given up has failed, and after which it is reported.
 local HANGS, GIVEN_UP, PENDING = 4, 0.9, 0.3
+-- Seconds without a report, after which no worker is deciding: between two soaks, or because it has died.
+local UNATTENDED = 5
 -- The edge takes an instance out after two failed checks, so the first one spends as much as the first budget.
 local FAILED_CHECK = 5
 local DEPTH, MOST_CHILDREN, MOST_ROUTES = 5, 20, 300
@@ -12,8 +14,12 @@ local METHODS = { GET = true, HEAD = true, POST = true, PUT = true, PATCH = true
 
 -- Until the node's turn, the old container is the active one.
 local is_switched, is_open, budget, debts = false, false, 0, 0
--- By "SITE METHOD PATH", and those of them that have requests at risk in the new container.
-local routes, route_count, busy = {}, 0, {}
+-- When the worker last read the counts, and the old container's failures since then on routes that the new one answers.
+local reported, old_failures = 0, 0
+-- The new container's answers so far, and the requests that it has been sent since the last.
+local answers, unanswered = 0, 0
+-- By "SITE METHOD PATH".
+local routes, route_count = {}, 0
 -- The paths that exist, each with the number of its children.
 local paths = {}
 local requests, last_id = {}, 0
@@ -61,14 +67,16 @@ local function spend(amount)
     if debts >= budget then is_open = false end
 end
 
+local function open(amount)
+    budget, is_open, debts, old_failures = amount, amount > 0, 0, 0
+    is_switched = is_switched or is_open
+    for _, route in pairs(routes) do route.debt = 0 end
+end
+
 -- A route may have as many requests at once as its answers have earned. Each further one might hang, and needs budget.
+-- Hanging requests can also block all other routes, so a silent container gets only a few more.
 local function has_room(route)
-    if route.is_slow or route.at_risk < route.earned then return true end
-    local unearned = 0
-    for other in pairs(busy) do
-        if not other.is_slow then unearned = unearned + math.max(other.at_risk - other.earned, 0) end
-    end
-    return unearned == 0 or debts + unearned < budget
+    return route.is_slow or unanswered < 2 * budget and route.at_risk - route.earned < math.max(budget - debts, 1)
 end
 
 -- The request waits instead of going to the old container, which would not know the visitor's session any more.
@@ -91,8 +99,8 @@ local function begin_visit(txn, site)
     request.side, request.began = is_open and "new" or "old", now()
     if is_open and request.is_timed then
         local route = request.route
-        route.sent, route.at_risk, busy[route] = route.sent + 1, route.at_risk + 1, true
-        request.number = route.sent
+        route.sent, route.at_risk, request.number = route.sent + 1, route.at_risk + 1, route.sent + 1
+        if not route.is_slow then unanswered, request.answers = unanswered + 1, answers end
     end
     return request
 end
@@ -119,6 +127,11 @@ local function count(request, side, status)
     local route, counts = request.route, counts_of(request.route, side)
     local outcome = status >= 500 and "failed" or status >= 400 and "refused" or "succeeded"
     counts[outcome] = counts[outcome] + 1
+    if side == "old" and outcome == "failed" and route.earned > 0 and route.debt == 0 then
+        -- A migration may have broken it.
+        old_failures = old_failures + 1
+        if budget > 0 and old_failures >= budget and now() - reported >= UNATTENDED then open(budget) end
+    end
     if side == "old" or route.is_excused then return end
     local change = outcome == "failed" and 1 or outcome == "succeeded" and -math.min(route.debt, request.credit / 1000) or 0
     route.debt = route.debt + change
@@ -129,10 +142,11 @@ local function end_visit(request, side, status)
     local route = request.route
     if request.number then
         route.at_risk = route.at_risk - 1
-        busy[route] = route.at_risk > 0 or nil
+        if request.answers == answers then unanswered = unanswered - 1 end
         -- Twice the requests that came while this one was answered. Those that hang came earlier, and earn nothing.
         if side == "new" and status and status < 500 then
             route.earned = math.max(route.earned, 2 * (route.sent - request.number + 1))
+            answers, unanswered = answers + 1, 0
         end
     end
     if not status then
@@ -183,6 +197,7 @@ end
 -- Prints the counts since the last report.
 command("report", function()
     local lines, time = { is_open and "open" or "closed" }, now()
+    reported, old_failures = time, 0
     for _, request in pairs(requests) do
         if request.is_timed and time - request.began >= PENDING then
             local counts = counts_of(request.route, request.side)
@@ -204,12 +219,7 @@ command("report", function()
 end)
 
 -- Takes a number of failures, or `all`.
-command("grant", function(amount)
-    budget = amount == "all" and math.huge or tonumber(amount)
-    is_open, debts = budget > 0, 0
-    is_switched = is_switched or is_open
-    for _, route in pairs(routes) do route.debt = 0 end
-end)
+command("grant", function(amount) open(amount == "all" and math.huge or tonumber(amount)) end)
 
 -- These take a site, a method and a path. Its failures, or the time that it takes, then spend nothing.
 command("excuse", function(...) route_named(table.concat({ ... }, " ", 1, 3)).is_excused = true end)

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from windlass_lib.docker import Json
 
 from ..definitions import Service, Stack
+from ..handover.plan import published_ports
 from ..port_plan import BYPASS_SOURCE
 from ..rendered import Edge, Site
 from ..swarm.spec import container_of
@@ -14,6 +15,9 @@ BACKENDS = ("pages", "scripts")
 SCRIPT_ENDINGS = ".js .mjs .css .map .wasm .json .woff .woff2 .ttf .svg .png .jpg .jpeg .gif .webp .avif .ico"
 # Bytes. The edge collects a shorter body before it sends the request.
 UPLOAD = 16384
+# Requests a second up to which each has its own connections: only then does HAProxy report an answer that is lost, which
+# otherwise counts as hanging. At a higher rate, closed connections would fill the kernel's tables.
+CLOSING_RATE = 300
 
 
 @dataclass(frozen=True)
@@ -46,9 +50,13 @@ class Relay:
     old: int
 
 
-def can_keep(service: Service, old: Json, new: Json) -> bool:
-    """Whether the old container stays until the roll has ended. The guards of storage expect one set of mounts."""
-    return service.kind == "published" and container_of(old).get("Mounts", []) == container_of(new).get("Mounts", [])
+def can_keep(service: Service, stack: Stack, old: Json, new: Json) -> bool:
+    """Whether the old container stays until the roll has ended."""
+    # It would go on answering half of that service's calls, and hide the new one's failures.
+    is_called = any(other.kind == "published" and service.name in other.needs for other in stack.services)
+    # The guards of storage expect one set of mounts, and a port may be on its way to another service.
+    has_same_mounts = container_of(old).get("Mounts", []) == container_of(new).get("Mounts", [])
+    return service.kind == "published" and not is_called and has_same_mounts and published_ports(old) == published_ports(new)
 
 
 def tried_sites(service: Service, stack: Stack, sites: list[Site], order: Order) -> dict[str, Policy]:
@@ -124,8 +132,8 @@ def _common(setup: Setup) -> list[str]:
         "    mode http",
         "    log ring@nowhere local0",
         "    log-format %[lua.finish]",
-        # No open connection keeps requests with a container, or with this proxy.
-        "    option httpclose",
+        "    option idle-close-on-response",
+        "    default-server pool-purge-delay 100ms",
         # The edge decides how long a request may take.
         "    option abortonclose",
         *(f"    timeout {what} 24d" for what in ("client", "server")),
@@ -149,16 +157,21 @@ def _frontend(port: int, relay: Relay, setup: Setup) -> list[str]:
         f"set-var(txn.is_upload) int(1) if {{ req.hdr_val(content-length) gt {UPLOAD} }} || chunked",
         "set-var(txn.is_script) int(1) if METH_GET { path_end -i " + SCRIPT_ENDINGS + " } !probe",
         # As at the edge, only a GET without a body is repeated. A probe must meet the container that it asks for.
-        "disable-l7-retry if !METH_GET || chunked || probe || sized || { req.hdr(upgrade) -m found }",
+        "disable-l7-retry if !METH_GET || chunked || probe || sized || upgrade",
+        f"set-var(txn.closes) int(1) if {{ fe_req_rate lt {CLOSING_RATE} }} !upgrade",
+        "set-header Connection close if closes",
         "lua.choose",
     ]
     answers = ["set-var(txn.status) status", "set-var(txn.server) srv_name", "set-var(txn.finished) lua.finish"]
+    answers.append("set-header Connection close if closes")
     return [
         f"frontend port-{port}",
         f"    bind 0.0.0.0:{relay.listen}",
         *([f"    bind [::]:{relay.listen} v6only"] if setup.has_ipv6 else []),
         "    acl chunked req.hdr(transfer-encoding) -m found",
         "    acl sized req.hdr_val(content-length) gt 0",
+        "    acl upgrade req.hdr(upgrade) -m found",
+        "    acl closes var(txn.closes) -m found",
         "    acl probe var(txn.is_probe) -m found",
         *(f"    http-request {rule}" for rule in requests),
         "    http-response set-var(txn.is_answered) int(1)",

@@ -101,7 +101,7 @@ def start(service: Service, new: str, old: str, tried: dict[str, Policy]) -> Pro
             stop(proxy)
             return None
         time.sleep(0.01)
-    (FOLDER / f"{name}.sites").write_text(" ".join(proxy.sites))
+    (FOLDER / f"{name}.head").write_text(" ".join(["trial", name, *proxy.sites]) + ("\npartial\n" if proxy.is_local else "\n"))
     temporary = FOLDER / f"{name}.new"
     temporary.write_text(json.dumps(asdict(proxy)))
     temporary.replace(FOLDER / f"{name}.json")
@@ -152,5 +152,5 @@ def stop(proxy: Proxy) -> None:
     """It finishes its requests, which may take as long as a WebSocket of the new container lasts."""
     forget(proxy)
     attempt("systemctl", "kill", "--signal=USR1", proxy.unit)
-    for ending in ("sock", "cfg", "sites"):
+    for ending in ("sock", "cfg", "head"):
         (FOLDER / f"{proxy.name}.{ending}").unlink(missing_ok=True)

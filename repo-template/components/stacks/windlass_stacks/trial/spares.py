@@ -8,7 +8,9 @@ from windlass_lib.process import attempt
 
 # An empty file for each service, which windlass-trial touches whenever the worker looks.
 FOLDER = Path("/var/lib/windlass-stacks/spares")
-# Seconds. By default, a node's rollback timer fires well before its spare expires.
+# The agent's rollback timer, which is armed until the node's turn is confirmed.
+TRANSIENT_UNITS, ROLLBACK_TIMERS = Path("/run/systemd/transient"), "windlass-deadman-*.timer"
+# Seconds.
 LIFETIME, RECHECK = 600, 60
 
 
@@ -27,6 +29,8 @@ def kept() -> list[str]:
 
 def expired() -> list[str]:
     """A reboot has ended the roll on this node too."""
+    if any(TRANSIENT_UNITS.glob(ROLLBACK_TIMERS)):
+        return []
     oldest = time.time() - min(LIFETIME, time.clock_gettime(time.CLOCK_BOOTTIME))
     return [name for name in kept() if (FOLDER / name).stat().st_mtime < oldest]
 
