@@ -72,5 +72,5 @@ pub use quarantine::{RETRIED, settled_by};
 pub use renaming::{claimed, refuse};
 pub use review::{Merge, ReviewState};
 pub use rollback::{TakingBack, taken_back, taken_back_by_majority};
-pub use traffic_gate::{GatedSite, TrafficGate};
+pub use traffic_gate::{GatedSite, SharedPart, TrafficGate};
 pub use value::{ChangeKind, FileChange, KnownGates, Plan, PostponedSoaks, Skipped, Timing, Turn};

@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 use windlass_model::model::regressions::{RegressionId, RegressionKind};
-use windlass_model::model::stack::ServiceKind;
+use windlass_model::model::stack::{ServiceKind, Stack};
 use windlass_model::model::{Defined, Model, Site};
 use windlass_model::release::{Bundle, RequestCounter};
 
-use crate::plan::{ChangeKind, FileChange, GatedSite, Plan, TrafficGate};
+use crate::plan::{ChangeKind, FileChange, GatedSite, Plan, SharedPart, TrafficGate};
 
 impl TrafficGate {
     pub fn new(model: &Model, bundle: &Bundle, plan: &Plan, accepted: &[RegressionId]) -> Self {
@@ -32,13 +32,15 @@ impl TrafficGate {
             let at_instances = stack.is_some_and(|stack| stacks.contains(stack))
                 && !model.instances(site).into_iter().any(is_rolled_out);
             let at_edges = edited.contains(&*site.file) && !edges.keys().any(is_rolled_out);
+            let defined = stack.and_then(|name| model.stack(name));
             let is_gated = policy.gate && !Self::is_accepted(name, &accepted);
             (is_gated && (at_instances || at_edges)).then(|| GatedSite {
                 policy,
                 stack: stack.map(str::to_owned),
                 at_instances,
                 at_edges,
-                migrates: at_instances && stack.is_some_and(|stack| has_shared_part(model, stack)),
+                migrates: at_instances && defined.is_some_and(has_job),
+                shared: defined.and_then(shared_part),
                 error_script: None,
             })
         };
@@ -81,18 +83,27 @@ fn edges(bundle: &Bundle, plan: &Plan) -> BTreeMap<NodeName, RequestCounter> {
     BTreeMap::from_iter(edges)
 }
 
-/// Both versions of a published service depend on it. A well-known database has its own health check.
-fn has_shared_part(model: &Model, name: &str) -> bool {
-    model.stack(name).is_some_and(|stack| {
-        stack
-            .services
-            .iter()
-            .any(|(name, service)| match service.kind {
-                ServiceKind::Job => true,
-                ServiceKind::Internal => !stack.servers.contains_key(name),
-                ServiceKind::Published | ServiceKind::Scheduled => false,
-            })
-    })
+fn has_job(stack: &Stack) -> bool {
+    let mut services = stack.services.values();
+    services.any(|service| service.kind == ServiceKind::Job)
+}
+
+fn shared_part(stack: &Stack) -> Option<SharedPart> {
+    let kind = |name: &String| stack.services.get(name).map(|service| service.kind);
+    let is_code = |name: &String| {
+        let is_lasting = matches!(
+            kind(name),
+            Some(ServiceKind::Internal | ServiceKind::Published)
+        );
+        is_lasting && !stack.servers.contains_key(name)
+    };
+    let mut callers = stack.dependencies.iter();
+    if callers.any(|(name, needs)| {
+        kind(name) == Some(ServiceKind::Published) && needs.iter().any(is_code)
+    }) {
+        return Some(SharedPart::Code);
+    }
+    (stack.services.len() > 1 || stack.database.is_some()).then_some(SharedPart::State)
 }
 
 /// The versions that lead to the last one, the oldest first. A return drops the versions that it

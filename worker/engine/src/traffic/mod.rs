@@ -37,6 +37,6 @@ pub use soak::{SoakReading, SoakStep, Suspicion, TrafficSoak, TurnNodes};
 pub use sums::{DURATION_BOUNDS, RequestSums, SiteTraffic};
 pub use tally::Tally;
 pub use trial::{Steering, TrialReport, TrialStep, Trials};
-pub use trial_order::order_trials;
+pub use trial_order::{followed_programs, order_trials};
 pub use verdict::{Control, FailingRoute};
 pub use watch::{BlamedRelease, SiteWatch, TrafficIncident, WatchInput};

@@ -122,13 +122,9 @@ impl<'a> TrafficSoak<'a> {
         }
     }
 
-    /// Leaves to the trials of these sites all that cannot break both versions.
+    /// Leaves to the trials of these sites what they can judge.
     #[must_use]
-    pub fn beside_trials(mut self, tried: BTreeSet<Label>) -> Self {
-        self.periods.retain(|(name, place), _| {
-            let migrates = self.sites.get(*name).is_some_and(|site| site.migrates);
-            *place == Place::Edge || migrates || !tried.contains(*name)
-        });
+    pub fn beside_trials(self, tried: BTreeSet<Label>) -> Self {
         Self { tried, ..self }
     }
 
@@ -196,9 +192,6 @@ impl<'a> TrafficSoak<'a> {
     }
 
     pub fn next(&self) -> SoakStep {
-        if self.periods.is_empty() {
-            return SoakStep::Pass;
-        }
         let doubtful = Vec::from_iter(self.evidence().filter(SiteEvidence::is_doubtful));
         let unread = doubtful.iter().map(|it| it.name);
         let unread = BTreeSet::from_iter(unread.filter(|it| !self.baselines.contains_key(*it)));

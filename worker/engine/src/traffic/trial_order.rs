@@ -68,3 +68,14 @@ pub fn order_trials(bundle: &Bundle, plan: &mut Plan) {
         }
     }
 }
+
+/// The nodes whose trials this node's soak follows. The soaks of a wave run side by side, and a
+/// report can be read only once, so the first of them takes the other waves' nodes.
+pub fn followed_programs(plan: &Plan, node: &NodeName) -> BTreeMap<NodeName, String> {
+    let wave = plan.waves.iter().find(|wave| wave.contains(node));
+    let is_first = wave.is_none_or(|wave| wave.first() == Some(node));
+    let is_outside = |other| wave.is_none_or(|wave| !wave.contains(other));
+    let programs = plan.trial_programs.iter();
+    let own = programs.filter(|(other, _)| *other == node || is_first && is_outside(*other));
+    BTreeMap::from_iter(own.map(|(other, program)| (other.clone(), program.clone())))
+}

@@ -1,5 +1,5 @@
-//! Judges one site during a soak, where no trial does: does a route that worked before the roll
-//! fail with the new release?
+//! Judges one site during a soak: does a route that worked before the roll fail with the new release?
+//! Beside a trial, this covers only what both containers may suffer from.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use super::counter::EdgeCount;
 use super::route::{RequestRoute, RouteScope};
 use super::sums::{Regulars, RouteSums, SiteTraffic};
 use super::tally::Tally;
-use crate::plan::GatedSite;
+use crate::plan::{GatedSite, SharedPart};
 
 /// Five failures in a row, for a route that never failed. Failures come in bursts, so the odds
 /// overstate the proof, and the usual share is never taken to be below `LEAST_USUAL`.
@@ -290,15 +290,24 @@ impl SiteEvidence<'_> {
         if old.total() == 0 && early.evidence(usual) >= PROOF {
             old = early;
         }
-        let has_lasted = self.now().saturating_sub(self.counts_from) >= SHARED_SECONDS;
-        let is_alone = !self.is_tried && old.share() <= tally.share() / 2.0;
-        let is_own = is_alone || self.site.migrates && has_lasted;
+        let is_own = self.is_own(old.share() <= tally.share() / 2.0, &all);
         let latest = new(&self.periods[self.periods.len().saturating_sub(1)..]).fair_tally();
         let is_ongoing = latest.total() == 0 || latest.share() > doubt;
         let is_proven = tally.share() > limit && tally.evidence(usual) >= PROOF;
         match is_proven && is_own && is_ongoing {
             true => SiteVerdict::Broken(found),
             false => SiteVerdict::Suspect(found),
+        }
+    }
+
+    /// Whether the release is the cause. `is_alone`: the nodes that lack it do far better.
+    fn is_own(&self, is_alone: bool, failing: &RouteSums) -> bool {
+        let has_lasted = self.now().saturating_sub(self.counts_from) >= SHARED_SECONDS;
+        // A trial does not time uploads, and excuses the old container for waiting on the new one's locks.
+        let hangs = 2 * failing.sums.slower_than(LONG_WAIT) > failing.sums.tally.failed;
+        match self.is_tried && !hangs && self.site.shared != Some(SharedPart::Code) {
+            true => self.site.shared.is_some() && has_lasted,
+            false => is_alone || self.site.migrates && has_lasted,
         }
     }
 

@@ -23,7 +23,6 @@ use windlass_report::report::roll::action_log;
 
 use super::clock::Clock;
 use super::observer::Observer;
-use super::trials::TrialNodes;
 
 /// For what the agent does around a turn's actions.
 const AGENT_SECONDS: u64 = 15 * 60;
@@ -126,13 +125,6 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
             node: node.clone(),
             why: format!("no answer within {seconds} seconds"),
         })?
-    }
-
-    pub(super) fn trial_nodes(&self) -> TrialNodes<'_, N> {
-        TrialNodes {
-            nodes: &self.nodes,
-            programs: &self.plan.trial_programs,
-        }
     }
 
     fn token(&self, node: &NodeName) -> &str {

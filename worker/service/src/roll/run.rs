@@ -19,6 +19,7 @@ use super::journal::{Journal, RollId};
 use super::observe;
 use super::outage_watch::OutageWatch;
 use super::signals::RollSignals;
+use super::trials::TrialNodes;
 
 pub(super) struct Run<'a, N, P, J> {
     journal: &'a J,
@@ -242,7 +243,11 @@ where
                     }
                     // After a fence, the containers belong to a newer roll.
                     if self.state.fenced().is_none() && !self.state.is_untouched() {
-                        Box::pin(self.executor.trial_nodes().end()).await;
+                        let nodes = TrialNodes {
+                            nodes: &*self.executor.nodes,
+                            programs: &self.executor.plan.trial_programs,
+                        };
+                        Box::pin(nodes.end()).await;
                     }
                     return Ok(Started::Finished(outcome));
                 }

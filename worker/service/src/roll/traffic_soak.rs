@@ -9,7 +9,7 @@ use windlass_engine::plan::{GatedSite, Plan, TrafficGate};
 use windlass_engine::roll::{Hold, RollEvent};
 use windlass_engine::traffic::{
     CountQuery, EdgeCount, FailingRoute, SoakReading, SoakStep, Suspicion, TrafficSoak, TrialStep,
-    Trials, TurnNodes,
+    Trials, TurnNodes, followed_programs,
 };
 use windlass_model::gate::Probe;
 use windlass_model::ids::NodeName;
@@ -22,6 +22,7 @@ use windlass_report::report::traffic::{awaited, soak_failure};
 use super::application_log::last_error_script;
 use super::executor::StepExecutor;
 use super::observer::AwaitedGate;
+use super::trials::TrialNodes;
 use crate::traffic::count;
 
 const LABEL: &str = "visitors' requests succeed";
@@ -72,12 +73,17 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         let (began, deadline) = (Instant::now(), self.plan.timing.healthy_deadline);
         let nodes = TurnNodes::new(&self.plan, &hold.node, pending);
         let mut trials = Trials::new(gate, &nodes, hold.at_least, deadline);
-        let reports = self.trial_nodes().reports().await;
+        let programs = followed_programs(&self.plan, &hold.node);
+        let trial_nodes = TrialNodes {
+            nodes: &*self.nodes,
+            programs: &programs,
+        };
+        let reports = trial_nodes.reports().await;
         trials.add(0, &reports);
-        let tried = trials.sites();
         let is_unknown = |node| nodes.new.contains(node) && !reports.contains_key(node);
-        let has_trials = !tried.is_empty() || self.plan.trial_programs.keys().any(is_unknown);
-        let soak = TrafficSoak::new(gate, nodes, hold.at_least, deadline).beside_trials(tried);
+        let has_trials = !trials.is_empty() || programs.keys().any(is_unknown);
+        let soak =
+            TrafficSoak::new(gate, nodes, hold.at_least, deadline).beside_trials(trials.sites());
         let counting = || Counting {
             executor: self,
             gate,
@@ -88,7 +94,10 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
         };
         let trying = async {
             match has_trials {
-                true => self.follow_trials(trials, hold, counting()).await,
+                true => {
+                    self.follow_trials(trials, &trial_nodes, hold, counting())
+                        .await
+                }
                 false => Ok(()),
             }
         };
@@ -108,10 +117,10 @@ impl<N: NodeWriter + 'static, P: Prober + 'static> StepExecutor<N, P> {
     async fn follow_trials(
         &self,
         mut trials: Trials<'_>,
+        nodes: &TrialNodes<'_, N>,
         hold: &Hold,
         mut counting: Counting<'_, N, P>,
     ) -> Result<(), Box<FailingRoute>> {
-        let nodes = self.trial_nodes();
         loop {
             match trials.advance() {
                 TrialStep::Pass => return Ok(()),

@@ -10,9 +10,9 @@ use windlass_model::ids::NodeName;
 use windlass_model::shell::shell_quote;
 
 /// For a report or a command.
-const SECONDS: u32 = 8;
-/// For draining and removing the containers. The node goes on by itself afterwards.
-const END_SECONDS: u32 = 300;
+const SECONDS: u32 = 4;
+/// For draining and removing the containers. What is left then expires on the node.
+const END_SECONDS: u32 = 120;
 
 /// The nodes of a roll that have trials, each with its program for them.
 pub(super) struct TrialNodes<'a, N> {

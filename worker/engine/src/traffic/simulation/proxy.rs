@@ -137,6 +137,7 @@ impl Proxy {
         ProxyReport {
             sites: vec!["shop".parse().unwrap()],
             is_open: self.is_open,
+            is_partial: false,
             rows,
         }
     }

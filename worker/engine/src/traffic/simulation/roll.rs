@@ -6,7 +6,7 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::traffic::TrafficPolicy;
 
 use super::world::{ROLL_START, World};
-use crate::plan::{GatedSite, TrafficGate};
+use crate::plan::{GatedSite, SharedPart, TrafficGate};
 use crate::traffic::{
     CountQuery, EdgeCount, ReleaseResult, Resolution, SiteRelease, SiteWatch, SoakReading,
     SoakStep, TrafficIncident, TrafficSlot, TrafficSoak, TurnNodes, WatchInput, next_page,
@@ -69,6 +69,7 @@ pub(super) fn gate() -> TrafficGate {
     let site = GatedSite {
         at_instances: true,
         migrates: true,
+        shared: Some(SharedPart::State),
         ..GatedSite::default()
     };
     TrafficGate {

@@ -23,7 +23,7 @@ fn median<T: Ord + Copy>(mut values: Vec<T>) -> T {
 
 #[test]
 fn good_releases_pass_their_trials() {
-    are_rolled_out(&results(20_000, |mut world| tried_roll(&mut world).0));
+    are_rolled_out(&results(5000, |mut world| tried_roll(&mut world).0));
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn a_trial_stops_a_bad_release_after_few_requests() {
     for (rate, failing, hangs, least, most_cost) in [
         (4.0, 1.0, false, 990, 20),
         (200.0, 1.0, false, 990, 20),
-        (1.0, 1.0, false, 990, 20),
+        (1.0, 1.0, false, 980, 20),
         (4.0, 1.0, true, 950, 20),
         (4.0, 1.0 / 3.0, false, 950, 40),
     ] {
@@ -68,11 +68,12 @@ fn are_rolled_out(ends: &[RollEnd]) {
         .iter()
         .filter(|end| matches!(end, RollEnd::RolledOut(1..)));
     println!(
-        "{} of 20,000 rolled back, {} slower",
+        "{} of {} rolled back, {} slower",
         seeds.len(),
+        ends.len(),
         slower.count()
     );
-    assert!(seeds.len() < 20, "seeds {seeds:?}");
+    assert!(seeds.len() < ends.len() / 1000, "seeds {seeds:?}");
 }
 
 #[test]

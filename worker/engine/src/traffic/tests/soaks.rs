@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use super::count;
 use crate::plan::fixtures::node;
-use crate::plan::{GatedSite, TrafficGate};
+use crate::plan::{GatedSite, SharedPart, TrafficGate};
 use crate::traffic::{EdgeCount, SoakReading, SoakStep, TrafficSoak, TurnNodes};
 
 const WORKED: &str = "2 - POST /orders/* 200 0";
@@ -15,6 +15,7 @@ struct Case {
     /// What vps1's edge counts in each reading, by its second.
     reading: Box<dyn Fn(u32) -> EdgeCount>,
     degraded_until: u32,
+    is_tried: bool,
 }
 
 fn case(baseline: &'static str, rows: &'static str) -> Case {
@@ -26,6 +27,7 @@ fn case(baseline: &'static str, rows: &'static str) -> Case {
         baseline,
         reading: Box::new(|_| count(rows, 0)),
         degraded_until: 0,
+        is_tried: false,
     }
 }
 
@@ -45,7 +47,9 @@ impl Case {
             new: [node("vps1")].into(),
             old: [node("vps2")].into(),
         };
-        let (mut soak, mut now) = (TrafficSoak::new(&gate, nodes, 10, 120), 0);
+        let tried = gate.sites.keys().filter(|_| self.is_tried).cloned();
+        let soak = TrafficSoak::new(&gate, nodes, 10, 120).beside_trials(tried.collect());
+        let (mut soak, mut now) = (soak, 0);
         loop {
             match soak.next() {
                 SoakStep::Pass => return format!("passes {now}"),
@@ -253,4 +257,28 @@ fn hanging_requests_are_awaited_until_they_fail() {
     };
     let case = case(WORKED, "").with(|it| it.reading = Box::new(hanging));
     assert_eq!(case.end(), "fails 67 POST /orders/*");
+}
+
+#[test]
+fn beside_a_trial_only_what_breaks_both_containers_fails_the_turn() {
+    let timeouts = "1 vps1 POST /orders/* 0 4 late";
+    for (what, rows, shared, end) in [
+        ("an outside outage", FAILS, None, "passes 91"),
+        (
+            "a database",
+            FAILS,
+            Some(SharedPart::State),
+            "fails 58 POST /orders/*",
+        ),
+        (
+            "an internal service",
+            FAILS,
+            Some(SharedPart::Code),
+            "fails 19 POST /orders/*",
+        ),
+        ("hanging uploads", timeouts, None, "fails 19 POST /orders/*"),
+    ] {
+        let case = case(WORKED, rows).with(|it| (it.is_tried, it.site.shared) = (true, shared));
+        assert_eq!(case.end(), end, "{what}");
+    }
 }

@@ -114,7 +114,10 @@ impl Case {
                 }
                 TrialStep::Read { at, .. } => {
                     now = at;
-                    let elsewhere = report(false, &[("old", self.elsewhere)]);
+                    let elsewhere = match story.iter().any(|it: &String| it.ends_with("vps2")) {
+                        true => report(true, &[]),
+                        false => report(false, &[("old", self.elsewhere)]),
+                    };
                     let mut reports = BTreeMap::from([(node("vps1"), proxy.second(&self, at))]);
                     reports.extend((!self.elsewhere.is_empty()).then(|| (node("vps2"), elsewhere)));
                     trials.add(at, &reports);
@@ -170,18 +173,18 @@ fn a_release_fails_if_the_old_container_does_better() {
         (
             "one in three",
             case("POST /orders/* 4 2 0 0 0", "POST /orders/* 6 0 0 0 0"),
-            "?",
+            "10 grants 5, 16 grants 5, 22 fails POST /orders/*",
         ),
         (
             "ids that are words",
             case(words, "POST /orders/d 5 0 0 0 0"),
-            "?",
+            "10 grants 5, 14 grants 5, 18 fails POST /orders/*",
         ),
         (
             "after an outage",
             case(FAILS, WORKS)
                 .with(|it| it.old = Box::new(|at| if at < 12 { FAILS } else { WORKS })),
-            "?",
+            "2 grants 5, 4 grants 5, 6 grants 5, 8 grants 5, 10 grants 5, 14 grants 5, 18 fails POST /orders/*",
         ),
     ];
     check(stories);
@@ -201,24 +204,32 @@ fn other_failures_neither_fail_nor_stall_a_release() {
         (
             "a warm-up",
             case("", WORKS).with(|it| it.new = Box::new(|at| if at < 10 { FAILS } else { WORKS })),
-            "?",
+            "10 grants 5, 14 passes",
         ),
-        ("a scanner", case(scanned, scanned), "?"),
+        (
+            "a scanner",
+            case(scanned, scanned),
+            "4 excuses GET /admin.php, 4 grants 10, 9 passes",
+        ),
         (
             "a new route",
             case(added, "POST /orders/* 5 0 0 0 0, GET /boom 0 0 5 0 0"),
-            "?",
+            "4 excuses GET /boom, 4 grants 10, 9 passes",
         ),
-        ("a visitor's nonsense", case(repeated, repeated), "?"),
+        (
+            "a visitor's nonsense",
+            case(repeated, repeated),
+            "4 grants 10, 9 grants 20, 17 grants 40, 21 passes",
+        ),
         (
             "long polling",
             case(polls, polls).with(|it| it.baseline = "2 - GET /poll 50 0 late"),
-            "?",
+            "1 awaits GET /poll, 9 passes",
         ),
         (
             "the owner's tolerance",
             case("POST /orders/* 8 2 0 0 0", WORKS).with(tolerant),
-            "?",
+            "6 grants 10, 10 passes",
         ),
         (
             "a migration that breaks the old version",

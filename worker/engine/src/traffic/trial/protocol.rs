@@ -19,6 +19,8 @@ pub(crate) struct ProxyReport {
     pub(crate) sites: Vec<Label>,
     /// Visitors get the new container.
     pub(crate) is_open: bool,
+    /// Some visitors reach the new container past the proxy.
+    pub(crate) is_partial: bool,
     pub(crate) rows: Vec<TrialRow>,
 }
 
@@ -56,6 +58,7 @@ impl TrialReport {
                     trials.push(((*name).to_owned(), report));
                 }
                 (["open"], Some((_, report))) => report.is_open = true,
+                (["partial"], Some((_, report))) => report.is_partial = true,
                 (["row", words @ ..], Some((_, report))) => {
                     report.rows.extend(TrialRow::parse(words));
                 }

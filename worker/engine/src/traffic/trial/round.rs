@@ -17,6 +17,8 @@ pub(super) struct Round {
     pub(super) spent_at: Option<u32>,
     pub(super) new: BTreeMap<SiteRoute, Answers>,
     pub(super) old: BTreeMap<SiteRoute, Answers>,
+    /// Of the nodes that have not switched. They have other visitors, so they convict no release.
+    pub(super) elsewhere: BTreeMap<SiteRoute, Answers>,
 }
 
 impl Round {
@@ -27,10 +29,11 @@ impl Round {
         }
     }
 
-    pub(super) fn add(&mut self, row: &TrialRow) {
-        let side = match row.is_new {
-            true => &mut self.new,
-            false => &mut self.old,
+    pub(super) fn add(&mut self, row: &TrialRow, is_switched: bool) {
+        let side = match (row.is_new, is_switched) {
+            (true, _) => &mut self.new,
+            (false, true) => &mut self.old,
+            (false, false) => &mut self.elsewhere,
         };
         let own = side.entry((row.site.clone(), row.route.clone()));
         let own = own.or_default();

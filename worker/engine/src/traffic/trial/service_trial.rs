@@ -66,7 +66,7 @@ impl Suspect {
 
     /// The rounds from `first` on, and after the last one in which the old container failed too.
     fn unshared(&self, first: usize) -> &[Contrast] {
-        let is_shared = |it: &Contrast| it.new.failed > 0 && it.is_shared();
+        let is_shared = |it: &Contrast| it.new.failed > 0 && it.old.failed > 1 && it.is_shared();
         let shared = self.rounds.iter().rposition(is_shared);
         &self.rounds[shared.map_or(0, |index| index + 1).max(first)..]
     }
@@ -80,10 +80,14 @@ impl Suspect {
 
     /// Whether more requests are needed to judge it. `first`: the first round after the warm-up.
     fn is_doubtful(&self, first: usize) -> bool {
-        if self.unshared(0).len() < self.rounds.len() && !self.has_struck_since_shared() {
-            // An outage hides the release, but one visitor's nonsense among successes does not.
-            let last_with_answers = self.rounds.iter().rfind(|it| it.new.total() > 0);
-            return last_with_answers.is_some_and(|it| it.new.succeeded == 0);
+        let since_shared = self.unshared(0);
+        let shared = &self.rounds[..self.rounds.len() - since_shared.len()];
+        if since_shared.iter().all(|it| it.new.total() == 0) && !shared.is_empty() {
+            // An outage hides the release.
+            return shared[shared.len() - 1].new.succeeded == 0 || !is_usual(shared);
+        }
+        if is_usual(shared) && !since_shared.iter().any(|it| it.is_strike(self.tolerance)) {
+            return false;
         }
         let share = Contrast::sum(self.unshared(0)).new.share();
         let counted = Contrast::sum(self.unshared(first)).new;
@@ -93,11 +97,12 @@ impl Suspect {
         );
         share > (self.tolerance * DOUBT).max(2.0 * self.usual) && odds > CLEARING_ODDS
     }
+}
 
-    fn has_struck_since_shared(&self) -> bool {
-        let mut rounds = self.unshared(0).iter();
-        rounds.any(|it| it.is_strike(self.tolerance))
-    }
+/// Whether the old container has twice failed among successes, as with one visitor's nonsense.
+fn is_usual(shared: &[Contrast]) -> bool {
+    let last = shared.last_chunk::<2>();
+    last.is_some_and(|last| last.iter().all(|it| it.is_shared() && it.old.succeeded > 0))
 }
 
 #[derive(Debug, Clone)]
@@ -146,17 +151,18 @@ impl ServiceTrial {
         &self.rounds[self.rounds.len() - 1]
     }
 
+    /// Each row comes with whether its node has switched.
     pub(super) fn add<'r>(
         &mut self,
         at: u32,
-        rows: impl Iterator<Item = &'r TrialRow>,
+        rows: impl Iterator<Item = (&'r TrialRow, bool)>,
         is_spent: bool,
     ) {
         let last = self.rounds.len() - 1;
         let round = &mut self.rounds[last];
         round.forget_pending();
-        for row in rows {
-            round.add(row);
+        for (row, is_switched) in rows {
+            round.add(row, is_switched);
             if row.is_new && row.answers.tally.failed + row.answers.hanging > 0 {
                 let route = (row.site.clone(), row.route.clone());
                 self.failed_at.insert(route, at);
@@ -190,29 +196,38 @@ impl ServiceTrial {
             let routes = baseline.slow_routes();
             routes.map(|route| (site.clone(), route))
         });
-        // A route that has answered promptly before hangs for another reason, such as an outage.
-        let hanging = self.round().old.iter().filter(|(_, it)| it.hanging > 0);
-        let unknown = hanging.filter(|((site, route), _)| {
-            let baseline = around.baselines.get(site);
-            baseline.is_some_and(|it| it.tally_of(|other| other == route).succeeded == 0)
+        // A route that has answered promptly hangs for another reason, such as an outage.
+        let round = self.round();
+        let (old, new) = (
+            round.old.iter(),
+            round.new.iter().filter(|_| round.spent_at.is_some()),
+        );
+        let is_new_route = |key: &SiteRoute| round.old.get(key).is_some_and(|it| it.refused > 0);
+        let hanging = old.chain(new.filter(|(key, _)| is_new_route(key)));
+        let hanging = hanging.filter(|(_, it)| it.hanging > 0).map(|(key, _)| key);
+        let unknown = hanging.filter(|(site, route)| {
+            around.baselines.contains_key(site) && !self.has_worked(site, |it| it == route, around)
         });
-        let unknown = unknown.map(|(route, _)| route.clone());
-        of_baselines.chain(unknown).collect()
+        of_baselines.chain(unknown.cloned()).collect()
     }
 
     /// The failing routes that are not known to have worked: a scanner's, and those that the release adds.
     pub(super) fn unknown_routes(&self, around: &Circumstances<'_>) -> Vec<SiteRoute> {
+        let mut families = self.suspects(around);
+        families.retain(|it| matches!(it.scope, RouteScope::Family(_)) && it.has_struck());
         let failing = self.round().new.iter();
         let failing = failing.filter(|(route, it)| self.tally(route, it).failed > 0);
-        let unknown = failing
-            .filter(|((site, route), _)| !self.has_worked(site, |other| other == route, around));
+        let unknown = failing.filter(|((site, route), _)| {
+            !self.has_worked(site, |other| other == route, around)
+                && !families.iter().any(|it| it.scope.contains(route))
+        });
         unknown.map(|(route, _)| route.clone()).collect()
     }
 
     /// Whether the old container fails where the new one succeeds, as after a migration.
     pub(super) fn has_broken_old(&self) -> bool {
         let round = self.round();
-        round.old.iter().any(|(route, old)| {
+        round.elsewhere.iter().any(|(route, old)| {
             let new = round.new.get(route).map(|it| it.tally).unwrap_or_default();
             let reversed = Contrast {
                 new: old.tally,

@@ -41,6 +41,7 @@ struct Followed {
     /// Those of them whose visitors get the new container while it has budget.
     switched: BTreeSet<NodeName>,
     excused: usize,
+    is_partial: bool,
 }
 
 pub struct Trials<'a> {
@@ -78,6 +79,7 @@ impl<'a> Trials<'a> {
                     .entry(name.clone())
                     .or_insert_with(Followed::new);
                 followed.sites.extend(proxy.sites.iter().cloned());
+                followed.is_partial |= proxy.is_partial;
                 let new = proxy.rows.iter().filter(|row| row.is_new);
                 let failures = new.map(|row| row.answers.tally.failed + row.answers.hanging);
                 *followed.holders.entry(node.clone()).or_default() += failures.sum::<u64>();
@@ -93,15 +95,22 @@ impl<'a> Trials<'a> {
             let is_spent = proxies
                 .clone()
                 .any(|(node, it)| !it.is_open && followed.switched.contains(node));
-            followed
-                .trial
-                .add(self.now, proxies.flat_map(|(_, it)| &it.rows), is_spent);
+            let rows = proxies.flat_map(|(node, it)| {
+                let is_switched = followed.switched.contains(node);
+                it.rows.iter().map(move |row| (row, is_switched))
+            });
+            followed.trial.add(self.now, rows, is_spent);
         }
     }
 
-    /// The sites at which a new container is tried.
+    pub fn is_empty(&self) -> bool {
+        self.followed.values().all(|it| it.switched.is_empty())
+    }
+
+    /// The sites at which all requests to a new container pass its trial.
     pub fn sites(&self) -> BTreeSet<Label> {
-        let tried = self.followed.values().filter(|it| !it.switched.is_empty());
+        let tried = self.followed.values();
+        let tried = tried.filter(|it| !it.switched.is_empty() && !it.is_partial);
         tried.flat_map(|it| it.sites.iter().cloned()).collect()
     }
 
@@ -189,6 +198,7 @@ impl Followed {
             holders: BTreeMap::new(),
             switched: BTreeSet::new(),
             excused: 0,
+            is_partial: false,
         }
     }
 
