@@ -198,7 +198,7 @@ def orders(rate: int) -> Iterator[list[Future[bool]]]:
     with ThreadPoolExecutor(10 * rate) as pool:
 
         def send() -> None:
-            for count in itertools.count():
+            for count in range(300 * rate):
                 if has_ended.wait(max(began + count / rate - time.monotonic(), 0)):
                     return
                 sent.append(pool.submit(order))

@@ -4,13 +4,14 @@ They keep their rate whether or not the shop answers. `scripts` loads each page'
 """
 
 import http.client
-import itertools
 import os
 import sys
 import threading
 import time
 
 KIND, RATE, *EDGES = sys.argv[1:]
+# Seconds after which they leave by themselves.
+LONGEST = 300
 
 
 def ask(method, path, edge=EDGES[0]):
@@ -39,6 +40,6 @@ VISITS = {
     "scripts": load_page,
 }
 start = time.monotonic()
-for count in itertools.count():
+for count in range(LONGEST * int(RATE)):
     time.sleep(max(start + count / float(RATE) - time.monotonic(), 0))
     threading.Thread(target=VISITS[KIND], args=(count,), daemon=True).start()

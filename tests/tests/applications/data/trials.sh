@@ -50,10 +50,10 @@ is_stopped() {
 }
 
 the_shop_is_added() {
+    on vps1 "docker import - $registry/python:1" <"$("$project/tests/lab/images/python.sh")" >/dev/null
     for node in $NODES; do
         on "$node" 'cat >shoppers.py' <"$here/shoppers.py"
-        on "$node" "docker import - $registry/python:1 && docker push -q $registry/python:1" \
-            <"$("$project/tests/lab/images/python.sh")" >/dev/null
+        on vps1 "docker save $registry/python:1" | on "$node" "docker load && docker push -q $registry/python:1" >/dev/null
         edges+=("$(on "$node" 'docker info -f {{.Swarm.NodeAddr}}')")
     done
     mkdir -p stacks/shop sites
@@ -75,7 +75,7 @@ END
     echo '{ hosts: [shop.example.org], on: { stack: shop }, health: { path: /health } }' >sites/shop.yaml
     roll
     eventually all_serve one
-    sed -i 's/min_healthy_time: .*/min_healthy_time: 10s\n  soak_turns: canary/; s/_deadline: .*/_deadline: 2m/' cluster.yaml
+    sed -i 's/min_healthy_time: .*/min_healthy_time: 10s\n  soak_turns: canary/; /_deadline:/d' cluster.yaml
 }
 
 a_good_release_costs_nothing() {
