@@ -1,10 +1,11 @@
 //! Gathers what `AppHistory` is derived from: the reports, their commits, and the nodes' state.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Result;
 use windlass_adapters::git::app_files::AppReader;
-use windlass_adapters::git::source::{GitSource, cached_files};
+use windlass_adapters::git::source::{GitSource, known_files};
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::Store;
 use windlass_adapters::store::reports::Report;
@@ -21,6 +22,89 @@ const REPORTS: u32 = 1000;
 /// The database of manual rolls, with their journal.
 pub const MANUAL_DATABASE: &str = "rolls.db";
 
+/// Reports with the files that they have rolled, the oldest first. They are read once for all applications.
+#[derive(Default)]
+pub struct ReportedRolls(Vec<(AppRoll, RolledFiles)>);
+
+impl ReportedRolls {
+    /// `reports` begin with the newest. `known` adds to a commit what its last roll has left out.
+    pub(crate) fn of(reports: &[Report], known: &dyn Fn(&str) -> Option<RolledFiles>) -> Self {
+        use EventKind::{Certificate, Moved, Order, Sweep, Timer, Turn};
+        let automatic = [Moved, Sweep, Timer, Certificate, Order, Turn].map(EventKind::word);
+        let (mut rolls, mut retried) = (Vec::new(), BTreeSet::new());
+        for report in reports.iter().filter(|it| !it.is_refused_rollback()) {
+            let (ending, files) = (RollEnding::of(&report.outcome), known(&report.commit));
+            // A retry includes the failed releases, and replaces the record of its commit's earlier rolls.
+            let is_requested = !automatic.contains(&report.trigger.as_str());
+            let is_recorded = files.is_some() && !retried.contains(&report.commit);
+            if is_requested && ending == RollEnding::RolledOut {
+                retried.insert(&report.commit);
+            }
+            let roll = AppRoll {
+                roll: ReleaseRoll {
+                    report: report.id,
+                    name: report.roll.clone(),
+                    commit: report.commit.clone(),
+                    by: report.by.clone(),
+                    started: report.started,
+                    ended: report.ended,
+                },
+                ending,
+                has_known_files: is_requested || is_recorded,
+                is_renewal: report.trigger == Certificate.word(),
+                files: None,
+            };
+            rolls.push((
+                roll,
+                files.unwrap_or_else(|| RolledFiles::whole(&report.commit)),
+            ));
+        }
+        rolls.reverse();
+        Self(rolls)
+    }
+
+    pub(crate) async fn of_worker(
+        store: &Store,
+        source: &GitSource,
+        cluster: &ClusterName,
+    ) -> Result<Self> {
+        let (reports, mirror) = (
+            store.reports(Some(cluster), REPORTS).await?,
+            source.mirror_dir(),
+        );
+        let reading = move || Self::of(&reports, &|commit| known_files(&mirror, commit));
+        Ok(tokio::task::spawn_blocking(reading).await?)
+    }
+
+    /// The manual rolls and the worker's rolls in a state directory.
+    pub async fn stored(state: &Path, cluster: &ClusterName) -> Result<Self> {
+        let (mirror, mut all) = (state.join(format!("{cluster}.git")), Vec::new());
+        for name in [MANUAL_DATABASE, DATABASE] {
+            let file = state.join(name);
+            if file.is_file() {
+                let reports = Store::open(&file)?.reports(Some(cluster), REPORTS).await?;
+                // A manual roll leaves nothing out.
+                let rolls = Self::of(&reports, &|commit| match name {
+                    DATABASE => known_files(&mirror, commit),
+                    _ => Some(RolledFiles::whole(commit)),
+                });
+                all.extend(rolls.0);
+            }
+        }
+        all.sort_by_key(|(it, _)| it.roll.ended);
+        Ok(Self(all))
+    }
+
+    /// With the files of the reader's application.
+    pub fn of_app(&self, reader: &mut AppReader) -> Vec<AppRoll> {
+        let rolls = self.0.iter().map(|(roll, rolled)| AppRoll {
+            files: reader.files(rolled),
+            ..roll.clone()
+        });
+        rolls.collect()
+    }
+}
+
 /// The history of the application `name` at this worker. It queries no node.
 pub(crate) async fn of_worker(
     store: &Store,
@@ -30,35 +114,12 @@ pub(crate) async fn of_worker(
 ) -> Result<AppHistory> {
     let state = SeenReleases::current_state(store, source, cluster).await?;
     let live = state.and_then(|state| state.live);
-    let reports = store.reports(Some(cluster), REPORTS).await?;
-    let mirror = source.mirror_dir();
+    let reported = ReportedRolls::of_worker(store, source, cluster).await?;
     let deriving = source.with_app(name, move |reader| {
-        let rolls = rolls(reader, &reports, &|commit| cached_files(&mirror, commit));
+        let rolls = reported.of_app(reader);
         AppHistory::derive(&rolls, live.and_then(|it| reader.files(&it)).as_ref())
     });
     Ok(deriving.await?)
-}
-
-/// The manual rolls and the worker's rolls in a state directory, the oldest first.
-pub async fn stored_rolls(
-    state: &Path,
-    cluster: &ClusterName,
-    reader: &mut AppReader,
-) -> Result<Vec<AppRoll>> {
-    let (mirror, mut all) = (state.join(format!("{cluster}.git")), Vec::new());
-    for name in [MANUAL_DATABASE, DATABASE] {
-        let file = state.join(name);
-        if file.is_file() {
-            let reports = Store::open(&file)?.reports(Some(cluster), REPORTS).await?;
-            // A manual roll leaves nothing out.
-            all.extend(rolls(reader, &reports, &|commit| match name {
-                DATABASE => cached_files(&mirror, commit),
-                _ => RolledFiles::whole(commit),
-            }));
-        }
-    }
-    all.sort_by_key(|it| it.roll.ended);
-    Ok(all)
 }
 
 /// The commit of its own repository that an application runs, and since when.
@@ -76,29 +137,4 @@ pub fn running_code(history: &AppHistory) -> Option<Text> {
     let since = first.and_then(|it| it.served?.from);
     let since = since.map(|time| time.strftime(" since %F %R UTC").to_string());
     Some(Text::commit(version.commit.as_ref()?, subject).words(since.unwrap_or_default()))
-}
-
-/// `reports` begin with the newest, and the result with the oldest. `rolled` adds to a commit what
-/// its roll has left out.
-pub(crate) fn rolls(
-    reader: &mut AppReader,
-    reports: &[Report],
-    rolled: &dyn Fn(&str) -> RolledFiles,
-) -> Vec<AppRoll> {
-    use EventKind::{Certificate, Moved, Order, Sweep, Timer, Turn};
-    let automatic = [Moved, Sweep, Timer, Certificate, Order, Turn].map(EventKind::word);
-    let reports = reports.iter().rev().filter(|it| !it.is_refused_rollback());
-    let rolls = reports.map(|report| AppRoll {
-        roll: ReleaseRoll {
-            report: report.id,
-            name: report.roll.clone(),
-            commit: report.commit.clone(),
-            started: report.started,
-            ended: report.ended,
-        },
-        ending: RollEnding::of(&report.outcome),
-        is_requested: !automatic.contains(&report.trigger.as_str()),
-        files: reader.files(&rolled(&report.commit)),
-    });
-    rolls.collect()
 }

@@ -76,7 +76,8 @@ pub struct ListedRelease {
     /// The commit of the cluster's repository, for `app rollback --to`.
     pub commit: String,
     pub subject: String,
-    pub author: String,
+    /// Of a restored release: who asked for the rollback, or null if no report has that.
+    pub author: Option<String>,
     /// A short commit of the application's own repository, or an image's tag.
     pub version: String,
     pub source_commit: Option<String>,
@@ -99,7 +100,7 @@ impl ListedRelease {
         Self {
             commit: files.commit,
             subject: files.subject,
-            author: files.author,
+            author: release.author().map(str::to_owned),
             version: files.version.name,
             source_commit: files.version.commit,
             source_subject: files.version.subject,

@@ -159,11 +159,17 @@ impl GitSource {
     }
 
     pub fn cached_files(&self, commit: &str) -> RolledFiles {
-        cached_files(&self.dir, commit)
+        let known = self.known_files(commit);
+        known.unwrap_or_else(|| RolledFiles::whole(commit))
+    }
+
+    pub fn known_files(&self, commit: &str) -> Option<RolledFiles> {
+        known_files(&self.dir, commit)
     }
 
     pub fn cache_files(&self, files: &RolledFiles) {
-        if is_full_commit(&files.commit) && self.cached_files(&files.commit) != *files {
+        if is_full_commit(&files.commit) && self.known_files(&files.commit).as_ref() != Some(files)
+        {
             self.cache(&files.commit, &files.earlier);
         }
     }
@@ -212,14 +218,16 @@ impl GitSource {
     }
 }
 
-/// A commit with what its roll has left out, as far as the worker with this mirror has seen that.
-pub fn cached_files(mirror: &Path, commit: &str) -> RolledFiles {
-    let mut files = RolledFiles::whole(commit);
+/// A commit with what its last roll has left out. `None` if the worker with this mirror has not seen that.
+pub fn known_files(mirror: &Path, commit: &str) -> Option<RolledFiles> {
     // A node has reported the name, which must not lead out of the folder.
-    if is_full_commit(commit) {
-        files.earlier = cache_files::read(mirror, commit);
+    if !is_full_commit(commit) {
+        return None;
     }
-    files
+    Some(RolledFiles {
+        commit: commit.to_owned(),
+        earlier: cache_files::read::<Option<_>>(mirror, commit)?,
+    })
 }
 
 fn waits() -> ExponentialBuilder {

@@ -11,7 +11,7 @@ use windlass_model::model::{Defined, Site};
 use windlass_model::release::RolledFiles;
 
 use super::versions::SiteVersions;
-use crate::app_history;
+use crate::app_history::ReportedRolls;
 
 /// So many reports are searched.
 pub(crate) const SEARCHED_REPORTS: u32 = 200;
@@ -33,7 +33,7 @@ pub(crate) async fn site_history(
     let stack = site.stack().unwrap_or_default();
     let (all, cache, live) = (reports.to_vec(), source.clone(), live.cloned());
     let reading = source.with_app(stack, move |reader| {
-        let rolls = app_history::rolls(reader, &all, &|commit| cache.cached_files(commit));
+        let rolls = ReportedRolls::of(&all, &|commit| cache.known_files(commit)).of_app(reader);
         (rolls, live.and_then(|live| reader.files(&live)))
     });
     let (mut rolls, mut live) = reading.await?;

@@ -12,8 +12,10 @@ use crate::outcome::Outcome;
 pub struct AppRoll {
     pub roll: ReleaseRoll,
     pub ending: RollEnding,
-    /// Whether a person has asked for this roll. Only such a roll includes a failed release again.
-    pub is_requested: bool,
+    /// Whether it is known what the roll has left out. Otherwise `files` are those of its commit.
+    pub has_known_files: bool,
+    /// Whether a renewed certificate has caused it.
+    pub is_renewal: bool,
     /// `None` if the commit has no such application.
     pub files: Option<AppFiles>,
 }
@@ -59,6 +61,9 @@ impl AppHistory {
             derivation.add(roll);
         }
         if let Some(files) = live {
+            if !derivation.has_baseline {
+                derivation.drop_foreign_failures(files);
+            }
             derivation.find(files);
         }
         derivation.history
@@ -72,10 +77,23 @@ struct Derivation {
     current: Option<AppFiles>,
     /// Whether the last roll that gave nodes a turn was the running release, so that a rollback undoes it.
     is_undoable: bool,
+    /// Whether a roll has succeeded. Until then, it is unknown what a roll has changed.
+    has_baseline: bool,
 }
 
 impl Derivation {
     fn add(&mut self, roll: &AppRoll) {
+        let has_succeeded = matches!(roll.ending, RollEnding::RolledOut | RollEnding::Unchanged);
+        if has_succeeded
+            && !std::mem::replace(&mut self.has_baseline, true)
+            && let Some(files) = &roll.files
+        {
+            self.drop_foreign_failures(files);
+            let may_be_older = roll.is_renewal || roll.roll.commit != files.commit;
+            if may_be_older && !self.is_left_out(files, roll) {
+                return self.find(files);
+            }
+        }
         let files = roll.files.as_ref().filter(|it| self.is_new(it, roll));
         let fate = match (roll.ending, files) {
             (RollEnding::TakenBack, _) => return self.undo(&roll.roll),
@@ -100,6 +118,15 @@ impl Derivation {
         }
     }
 
+    /// The first files that are seen to serve may have served all along. The earlier rolls of other
+    /// commits have then failed for another application.
+    fn drop_foreign_failures(&mut self, serving: &AppFiles) {
+        self.history.releases.retain(|release| {
+            let mut rolls = release.roll.iter();
+            release.files.digest != serving.digest || rolls.any(|it| it.commit == serving.commit)
+        });
+    }
+
     fn is_new(&self, files: &AppFiles, roll: &AppRoll) -> bool {
         let is_current = self.current.as_ref().map(|it| it.digest) == Some(files.digest);
         !is_current && !self.is_left_out(files, roll)
@@ -110,7 +137,7 @@ impl Derivation {
     fn is_left_out(&self, files: &AppFiles, roll: &AppRoll) -> bool {
         let mut releases = self.history.releases.iter();
         let last = releases.rfind(|it| it.fate != ReleaseFate::Restored);
-        !roll.is_requested
+        !roll.has_known_files
             && last.is_some_and(|last| {
                 let commit = &roll.roll.commit;
                 let is_own = *commit == files.commit

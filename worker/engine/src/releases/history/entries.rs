@@ -33,6 +33,8 @@ pub struct ReleaseRoll {
     pub name: Option<String>,
     /// The commit that the report names.
     pub commit: String,
+    /// Who has asked for a rollback.
+    pub by: Option<String>,
     pub started: Timestamp,
     pub ended: Timestamp,
 }
@@ -62,6 +64,16 @@ pub struct ServedPeriod {
     pub from: Option<Timestamp>,
     /// `None` for the running release, and if no report has the time.
     pub until: Option<Timestamp>,
+}
+
+impl PastRelease {
+    /// Who has made it. That is unknown after a rollback whose report names nobody.
+    pub fn author(&self) -> Option<&str> {
+        match self.fate {
+            ReleaseFate::Restored => self.roll.as_ref()?.by.as_deref(),
+            _ => Some(&self.files.author),
+        }
+    }
 }
 
 impl ReleaseFate {

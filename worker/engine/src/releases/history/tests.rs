@@ -16,16 +16,17 @@ fn files(text: &str) -> AppFiles {
         },
         commit: text.to_owned(),
         subject: String::new(),
-        author: String::new(),
+        author: "author".to_owned(),
     }
 }
 
 /// Each roll is a sign for its ending, its files, and after `@` a later commit that it is named
-/// after. A final `^` is a request. Roll N ends in second N. `nodes:A` is what the nodes run.
+/// after. A final `^` means that the files are known, and `*` a renewal. Roll N ends in second N.
+/// `nodes:A` is what the nodes run.
 fn history(script: &str) -> AppHistory {
     let (script, live) = script.split_once("nodes:").unwrap_or((script, ""));
     let rolls = script.split_whitespace().zip(1..).map(|(word, number)| {
-        let (sign, rest) = word.trim_end_matches('^').split_at(1);
+        let (sign, rest) = word.trim_end_matches(['^', '*']).split_at(1);
         let (own, commit) = rest.split_once('@').unwrap_or((rest, rest));
         let ended = Timestamp::from_second(number).unwrap();
         AppRoll {
@@ -33,6 +34,7 @@ fn history(script: &str) -> AppHistory {
                 report: number,
                 name: None,
                 commit: commit.to_owned(),
+                by: Some("asker".to_owned()),
                 started: ended,
                 ended,
             },
@@ -46,7 +48,8 @@ fn history(script: &str) -> AppHistory {
                 "?" => RollEnding::Refused,
                 _ => RollEnding::CalledOff,
             },
-            is_requested: word.ends_with('^'),
+            has_known_files: word.ends_with('^'),
+            is_renewal: word.ends_with('*'),
             files: (!own.is_empty()).then(|| files(own)),
         }
     });
@@ -96,6 +99,7 @@ fn a_rollback_returns_to_the_version_that_served_before() {
             "A",
         ),
         ("the same after the button", "+A +B -B +B@x +C", "C", "A"),
+        ("another file has corrected it", "+A !B +B@x^ +C", "C", "B"),
         ("a new worker", "=A +B", "B", "A"),
         ("a roll from another machine", "+A +B nodes:C", "C", "B"),
         (
@@ -166,6 +170,29 @@ fn only_a_change_of_the_application_is_a_release() {
     ] {
         assert_eq!(listed(&history(script)), expected, "{case}");
     }
+}
+
+#[test]
+fn the_oldest_reports_count_only_for_the_application_that_they_have_changed() {
+    for (script, expected) in [
+        ("!A@w +A@x +B", "A RolledOut -3, B RolledOut 3-"),
+        ("!A@w nodes:A", "A RolledOut -"),
+        ("!A@w", "A Failed"),
+        ("!B +B@x +C", "B Failed, C RolledOut 3-"),
+        ("!B +B^", "B Failed, B RolledOut 2-"),
+        ("+A@x", "A RolledOut -"),
+        ("+A*", "A RolledOut -"),
+        ("+@w +A@x", "A RolledOut 2-"),
+    ] {
+        assert_eq!(listed(&history(script)), expected, "{script}");
+    }
+}
+
+#[test]
+fn a_restored_release_names_who_asked_for_the_rollback() {
+    let history = history("+A +B -B");
+    let authors = Vec::from_iter(history.releases.iter().filter_map(PastRelease::author));
+    assert_eq!(authors, ["author", "author", "asker"]);
 }
 
 #[test]

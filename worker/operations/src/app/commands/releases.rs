@@ -66,7 +66,8 @@ pub fn list(session: &Checkout, name: &str) -> Result<(Vec<ListedRelease>, Strin
 /// What a worker's machine answers to a checkout, which derives the history.
 pub fn rolls(session: &Checkout, name: &str) -> Result<Vec<AppRoll>> {
     let mut reader = AppReader::of_checkout(session.repo(), name)?;
-    runtime()?.block_on(local_rolls(session, &*sound_model(session)?, &mut reader))
+    let reported = runtime()?.block_on(local_rolls(session, &*sound_model(session)?))?;
+    Ok(reported.of_app(&mut reader))
 }
 
 /// The commit that each application runs, for `status`.
@@ -79,12 +80,15 @@ pub async fn running(
     let Some(live) = release_state(observed).live else {
         return Vec::new();
     };
+    let reported = local_rolls(session, model).await.unwrap_or_default();
     let mut sentences = Vec::new();
     for stack in model.stacks() {
         if let Ok(mut reader) = AppReader::of_checkout(session.repo(), &stack.name)
             && let Some(files) = reader.files(&live).filter(|it| it.version.commit.is_some())
-            && let Ok(rolls) = local_rolls(session, model, &mut reader).await
-            && let Some(code) = running_code(&AppHistory::derive(&rolls, Some(&files)))
+            && let Some(code) = running_code(&AppHistory::derive(
+                &reported.of_app(&mut reader),
+                Some(&files),
+            ))
         {
             sentences.push(health.release_line(&stack.name, &code));
         }
@@ -107,7 +111,7 @@ fn row(release: &PastRelease, history: &AppHistory, now: &ZonedDateTime) -> [Str
         format!("{:.7}", files.commit),
         files.version.name.clone(),
         time.unwrap_or_else(|| NONE.to_owned()),
-        files.author.clone(),
+        release.author().unwrap_or(NONE).to_owned(),
         release.fate.word().to_owned(),
         served,
         subject(release, history).to_owned(),

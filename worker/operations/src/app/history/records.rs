@@ -17,7 +17,7 @@ use windlass_model::model::Model;
 use windlass_model::release::{ReleaseMeta, RolledFiles};
 use windlass_model::snapshot::Snapshot;
 use windlass_report::report::escape::clean_lines;
-use windlass_service::app_history;
+use windlass_service::app_history::ReportedRolls;
 use windlass_service::roll::observe;
 
 use crate::checkout::Checkout;
@@ -75,7 +75,8 @@ impl AppRecords {
             timeout(depth.patience(), query).await
         };
         runtime.block_on(querying).unwrap_or(Ok(()))?;
-        let local = runtime.block_on(local_rolls(session, &model, &mut reader));
+        let local = runtime.block_on(local_rolls(session, &model));
+        let local = local.map(|reported| reported.of_app(&mut reader));
         let mut rolls = or_warning(session, "this machine's", local).unwrap_or_default();
         let remote = (depth == HistoryDepth::Whole).then(|| worker_rolls(session, name));
         let remote = remote.flatten();
@@ -126,15 +127,11 @@ pub(crate) fn live_snapshot(session: &Checkout, live: &RolledFiles) -> Result<Sn
     live.compose(read(&live.commit)?, read)
 }
 
-/// The rolls in the state directory, the oldest first.
-pub(crate) async fn local_rolls(
-    session: &Checkout,
-    model: &Model,
-    reader: &mut AppReader,
-) -> Result<Vec<AppRoll>> {
+/// The rolls in the state directory.
+pub(crate) async fn local_rolls(session: &Checkout, model: &Model) -> Result<ReportedRolls> {
     match session.existing_state() {
-        Some(state) => app_history::stored_rolls(&state, &model.cluster.name, reader).await,
-        None => Ok(Vec::new()),
+        Some(state) => ReportedRolls::stored(&state, &model.cluster.name).await,
+        None => Ok(ReportedRolls::default()),
     }
 }
 

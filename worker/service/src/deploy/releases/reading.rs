@@ -67,7 +67,7 @@ impl ReleaseReading {
         // A node that is behind may name the same commit.
         all.retain(|files| live.as_ref().is_none_or(|live| live.commit != files.commit));
         all.extend(live);
-        all.retain(|files| source.cached_files(&files.commit) != *files);
+        all.retain(|files| source.known_files(&files.commit).as_ref() != Some(files));
         if !all.is_empty() {
             let credible = source.with_history(move |history| {
                 all.retain(|files| is_credible(files, &running, history));

@@ -40,3 +40,14 @@ async fn a_failed_release_never_counts_as_served_although_later_commits_have_it(
     world.deploy.pipeline.source.remove_cached(&without_shop);
     assert_eq!(history(&world.deploy, "shop").await, expected);
 }
+
+#[tokio::test]
+async fn a_release_has_served_once_a_correction_of_another_application_has_brought_it() {
+    let world = two_applications().await;
+    assert_eq!(push(&world, "shop:bad2 wiki:good2").await, "rolled back");
+    assert_eq!(push(&world, "shop:good3").await, "rolled out");
+    assert_eq!(push(&world, "wiki:good3").await, "rolled out");
+    let (releases, _) = history(&world.deploy, "wiki").await;
+    let expected = "good1 RolledOut, good2 Failed, good2 RolledOut, good3 RolledOut";
+    assert_eq!(releases, expected);
+}

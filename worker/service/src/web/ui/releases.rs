@@ -83,16 +83,12 @@ async fn row(
         }
     }
     let subject = files.version.subject.as_deref().unwrap_or_default();
-    let by = match release.fate {
-        ReleaseFate::Restored => report.as_ref().and_then(|it| it.by.as_deref()),
-        _ => Some(files.author.as_str()),
-    };
     let commit = Text::commit(&files.commit, known.title(&files.commit, &files.subject));
     Ok(json!({
         "time": report.as_ref().map(|it| view.time(it.started, "%F %R %Z")).unwrap_or_default(),
         "code": Text::commit(&files.version.name, subject).plain(),
         "commit": commit.plain(),
-        "by": by.map(clean),
+        "by": release.author().map(clean),
         "roll": report.as_ref().map(|it| known.roll_path(it)),
         "mark": mark(release.fate).class(),
         "outcome": release.fate.word(),
