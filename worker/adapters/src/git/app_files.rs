@@ -137,14 +137,17 @@ impl AppReader {
         };
         let stacks = entries("stacks");
         let names = BTreeSet::from_iter(stacks.keys().cloned());
-        let mut areas = Areas::new();
+        let (own, mut areas) = (BTreeSet::from([self.name.clone()]), Areas::new());
         if let Some(id) = stacks.get(&self.name) {
             areas.insert(format!("stacks/{}/", self.name), *id);
         }
         for folder in NAMED_FOLDERS {
             for (file, id) in entries(folder) {
                 let path = format!("{folder}/{file}");
-                if application_of(&path, &names) == Some(self.name.as_str()) {
+                // The first test spares most files the comparison with every stack.
+                if application_of(&path, &own).is_some()
+                    && application_of(&path, &names) == Some(self.name.as_str())
+                {
                     areas.insert(path, id);
                 }
             }

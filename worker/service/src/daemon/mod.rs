@@ -25,6 +25,7 @@ mod queues;
 mod rolled_commit;
 mod rolling_tasks;
 mod run;
+mod running_code;
 mod shutdown;
 pub mod status_socket;
 mod systemd;

@@ -1,14 +1,12 @@
 //! Loads the commit that is rolled out once, for all tasks that work between rolls. It works
 //! while the Git server and the broker are down.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
 use tokio::sync::watch;
-use windlass_engine::releases::stack_of;
 use windlass_model::model::{self, Model};
 use windlass_model::release::RolledFiles;
 use windlass_render::component::{self, Components};
@@ -16,9 +14,8 @@ use windlass_report::health::drill::NodeRisks;
 use windlass_report::report::message::Text;
 
 use super::deploy_handler::{DeployHandler, RolledOut};
-use crate::app_history;
+use super::running_code::RunningCode;
 use crate::deploy::fleet::SshFleet;
-use crate::deploy::reconciler::Reconciler;
 use crate::periodic::PeriodicTask;
 
 /// For what other workers have rolled out.
@@ -74,6 +71,7 @@ pub(super) struct RolledCommitTask {
     sender: watch::Sender<Option<LoadedCommit>>,
     /// What the nodes ran at the last load. A retry or a rollback changes it without a new commit.
     live: Option<RolledFiles>,
+    code: RunningCode,
 }
 
 impl RolledCommitTask {
@@ -81,6 +79,7 @@ impl RolledCommitTask {
         let (sender, receiver) = watch::channel(None);
         let task = Self {
             live: None,
+            code: RunningCode::default(),
             rolled_out: deployer.rolled_out.subscribe(),
             deployer,
             sender,
@@ -113,14 +112,20 @@ impl PeriodicTask for RolledCommitTask {
                 .context("cannot read the commit that was rolled out yet")?,
         };
         commit.confirmed = ended.unwrap_or(commit.confirmed);
-        let code = running_code(reconciler, live.as_ref()).await;
-        self.live = live;
         let observations = reconciler.roller.live.observations();
         observations.change(&reconciler.cluster, |observation| {
-            observation.code = Arc::new(code.unwrap_or_default());
             observation.single_points.clone_from(&commit.single_points);
         });
+        // The other tasks do not wait for the applications' histories.
         self.sender.send_replace(Some(commit));
+        self.live.clone_from(&live);
+        let code = match &live {
+            Some(live) => Box::pin(self.code.read(reconciler, live)).await.ok(),
+            None => None,
+        };
+        observations.change(&reconciler.cluster, |observation| {
+            observation.code = Arc::new(code.unwrap_or_default());
+        });
         Ok(INTERVAL)
     }
 
@@ -128,21 +133,4 @@ impl PeriodicTask for RolledCommitTask {
         // The deployer, which this task keeps alive, has the sender.
         _ = self.rolled_out.changed().await;
     }
-}
-
-/// By the application's name. It lacks what the mirror lacks, as after a manual roll of another branch.
-async fn running_code(
-    reconciler: &Reconciler<SshFleet>,
-    live: Option<&RolledFiles>,
-) -> Option<BTreeMap<String, Text>> {
-    let (store, source) = (&reconciler.store, &reconciler.pipeline.source);
-    let snapshot = source.snapshot_of(live?).await.ok()?;
-    let names = snapshot.entries.keys().filter_map(|path| stack_of(path));
-    let mut code = BTreeMap::new();
-    for name in BTreeSet::from_iter(names) {
-        let history = app_history::of_worker(store, source, &reconciler.cluster, name);
-        let text = app_history::running_code(&history.await.ok()?);
-        code.extend(text.map(|text| (name.to_owned(), text)));
-    }
-    Some(code)
 }
