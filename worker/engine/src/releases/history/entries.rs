@@ -110,6 +110,7 @@ impl AppHistory {
     }
 
     /// Where `app rollback` leads. If an earlier version is `committed` already, it goes further back.
+    /// From a version that is not live yet, it leads to the running one.
     pub fn rollback_target(&self, committed: &AppVersion) -> Option<&PastRelease> {
         let versions = self.versions();
         match versions
@@ -117,24 +118,27 @@ impl AppHistory {
             .rposition(|it| it.files.version.is_like(committed))
         {
             Some(index) => versions.get(index.checked_sub(1)?).copied(),
-            None => self.previous_version(),
+            None => self.running(),
         }
     }
 
-    /// Adds the release that the nodes ran before the running one, where the reports do not tell.
+    /// Adds the release that the nodes ran before the running one. It counts more than the reports,
+    /// which lack the rolls and rollbacks from other machines.
     pub fn add_predecessor(&mut self, files: AppFiles) {
         let Some(index) = self.releases.iter().rposition(|it| it.served.is_some()) else {
             return;
         };
         let running = &self.releases[index];
-        let before = self.releases[..index]
-            .iter()
-            .rfind(|it| it.served.is_some());
+        let mut earlier = self.releases[..index].iter();
+        let before = earlier.rposition(|it| it.served.is_some());
         let is_known = |it: &PastRelease| it.files.version.is_like(&files.version);
-        if is_known(running) || before.is_some_and(|it| running.roll.is_some() || is_known(it)) {
+        if is_known(running) || before.is_some_and(|at| is_known(&self.releases[at])) {
             return;
         }
         let until = running.roll.as_ref().map(|roll| roll.ended);
+        if let Some(period) = before.and_then(|at| self.releases[at].served.as_mut()) {
+            period.until = None;
+        }
         let release = PastRelease {
             files,
             roll: None,

@@ -213,7 +213,7 @@ fn a_release_is_unsuccessful_until_another_is_rolled_out() {
 #[test]
 fn a_rollback_that_is_only_committed_counts() {
     let history = history("+A +B !C +D");
-    for (committed, expected) in [("D", "B"), ("B", "A"), ("A", ""), ("C", "B"), ("E", "B")] {
+    for (committed, expected) in [("D", "B"), ("B", "A"), ("A", ""), ("C", "D"), ("E", "D")] {
         let target = history.rollback_target(&files(committed).version);
         let found = target.map_or("", |it| it.files.commit.as_str());
         assert_eq!(found, expected, "{committed}");
@@ -228,7 +228,8 @@ fn the_nodes_previous_release_fills_a_gap_in_the_reports() {
         ("a colleague's rolls", "+A nodes:C", "B", "A B C"),
         ("the last turn renewed a certificate", "nodes:C", "C1", "C"),
         ("it is known", "+B nodes:C", "B", "B C"),
-        ("the reports are complete", "+A +C", "B", "A C"),
+        ("the reports are complete", "+A +B +C", "B", "A B C"),
+        ("a colleague's rollback", "+A +B +C", "A", "A B A C"),
         ("nothing runs", "!C", "B", "C"),
     ] {
         let mut history = history(script);
@@ -236,6 +237,14 @@ fn the_nodes_previous_release_fills_a_gap_in_the_reports() {
         let commits = Vec::from_iter(history.releases.iter().map(|it| it.files.commit.as_str()));
         assert_eq!(commits.join(" "), expected, "{case}");
     }
+}
+
+#[test]
+fn a_rollback_skips_the_version_that_a_colleague_has_undone() {
+    let mut history = history("+A +B +C");
+    history.add_predecessor(files("A"));
+    let target = history.rollback_target(&files("C").version).unwrap();
+    assert_eq!(target.files.commit, "A");
 }
 
 #[test]

@@ -118,16 +118,10 @@ fn choose(
     let committed = records.reader.files(&RolledFiles::whole(&head));
     let committed = committed.as_ref().filter(|_| setback.is_none());
     let (own, running) = (&committed.unwrap_or(&running.files).version, &running.files);
-    let versions = records.history.versions();
-    let is_unreleased = !versions.iter().any(|it| it.files.version.is_like(own));
     let has_failed = records.history.unsuccessful().is_some() && own.is_like(&running.version);
-    let doubt = if setback.is_some() || has_failed {
-        let words = "The last release of {} is not live, so the version {} from before it runs.";
-        Some(Text::fill(words, [name, &running.version.name]))
-    } else {
-        let words = "The repository has the version {}, which is not live; {} runs.";
-        is_unreleased.then(|| Text::fill(words, [&own.name, &running.version.name]))
-    };
+    let words = "The last release of {} is not live, so the version {} from before it runs.";
+    let doubt =
+        (setback.is_some() || has_failed).then(|| Text::fill(words, [name, &running.version.name]));
     match records.history.rollback_target(own) {
         Some(target) => Ok((target.files.commit.clone(), Vec::from_iter(doubt))),
         // The running version is then the only one to return to.

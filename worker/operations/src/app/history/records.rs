@@ -12,7 +12,7 @@ use windlass_adapters::node::Nodes;
 use windlass_engine::observed::Observed;
 use windlass_engine::releases::{AppFiles, AppHistory, AppRoll, ReleaseRecord, ReleaseState};
 use windlass_engine::stored::node_releases;
-use windlass_model::ids::is_full_commit;
+use windlass_model::ids::{NodeName, is_full_commit};
 use windlass_model::model::Model;
 use windlass_model::release::{ReleaseMeta, RolledFiles};
 use windlass_model::snapshot::Snapshot;
@@ -155,7 +155,14 @@ async fn query_nodes(
 
 async fn previous_release(nodes: &Nodes, observed: &Observed) -> Option<RolledFiles> {
     let releases = node_releases(observed, &BTreeMap::new());
-    let newest = releases.iter().max_by_key(|node| node.generation)?;
+    // Any other node has no turn for most releases, so its previous one may be far older.
+    let runs_stacks = |name: &NodeName| {
+        let release = observed.state(name).and_then(|it| it.current.as_ref());
+        let mut components = release.into_iter().flat_map(|it| &it.components);
+        components.any(|it| it.name.as_str() == "stacks")
+    };
+    let nodes_with_stacks = releases.iter().filter(|node| runs_stacks(&node.name));
+    let newest = nodes_with_stacks.max_by_key(|node| node.generation)?;
     let command = nodes.root_command(&newest.name, READ_PREVIOUS, &[], false);
     let mut command = command.await.ok()?;
     let reading = command.stdin(Stdio::null()).kill_on_drop(true).output();
