@@ -74,6 +74,11 @@ impl AppReader {
         })
     }
 
+    /// Whether the repository has all commits of these files.
+    pub fn has_commits(&mut self, rolled: &RolledFiles) -> bool {
+        self.rolled_areas(rolled).is_some()
+    }
+
     /// Whether one of these areas belongs to the application in this commit.
     pub fn has_any(&mut self, commit: &str, areas: &BTreeSet<String>) -> bool {
         let own = self.areas_of(commit).unwrap_or_default();

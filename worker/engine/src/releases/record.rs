@@ -154,6 +154,18 @@ impl ReleaseRecord {
         state
     }
 
+    /// The changes whose roll has failed and left them on some nodes, so that they cannot be left out.
+    pub fn stopped(&self, nodes: &[NodeReleases]) -> &[AppChange] {
+        let trial = self
+            .trial
+            .as_ref()
+            .filter(|_| self.unrecorded(nodes).is_none());
+        let trial = trial.filter(|it| it.verdict(nodes) == Some(TrialVerdict::Stopped));
+        trial
+            .map(|it| it.choice.tried.as_slice())
+            .unwrap_or_default()
+    }
+
     /// The node with the newest release that the record does not know, as after a manual roll.
     fn unrecorded<'n>(&self, nodes: &'n [NodeReleases]) -> Option<&'n NodeReleases> {
         let newest = nodes.iter().map(|node| node.generation).max()?;

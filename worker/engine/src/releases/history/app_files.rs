@@ -32,11 +32,13 @@ pub struct AppVersion {
 }
 
 impl AppFiles {
-    /// Whether a roll of these files would try `failed` again: they are the same, or have its new version.
-    pub fn repeats(&self, failed: &Self, running: &Self) -> bool {
-        let has_its_version =
-            self.version.is_like(&failed.version) && !self.version.is_like(&running.version);
-        self.digest != running.digest && (self.digest == failed.digest || has_its_version)
+    /// Whether a roll of these files would try `failed` again: they are the same, have its new
+    /// version, or only add settings to it. `changes` lead from `running` to these files.
+    pub fn repeats(&self, failed: &Self, running: &Self, changes: &[Self]) -> bool {
+        let is_on_top = changes.iter().any(|it| it.digest == failed.digest);
+        let has_its_change = self.version.is_like(&failed.version)
+            && (is_on_top || !self.version.is_like(&running.version));
+        self.digest != running.digest && (self.digest == failed.digest || has_its_change)
     }
 }
 

@@ -248,10 +248,11 @@ fn a_rollback_skips_the_version_that_a_colleague_has_undone() {
 }
 
 #[test]
-fn a_commit_repeats_a_failure_until_it_is_reverted_or_corrected() {
+fn a_commit_repeats_a_failure_until_it_is_reverted_or_replaced() {
+    // The commits since the running release, and the last of them is the checkout's.
     for (case, script, committed, expected) in [
         ("a failed build", "+A !B", "B", true),
-        ("a variable after it", "+A !B", "B1", true),
+        ("a variable after it", "+A !B", "B B1", true),
         (
             "a variable that has failed with it",
             "+A !B !B1",
@@ -259,8 +260,9 @@ fn a_commit_repeats_a_failure_until_it_is_reverted_or_corrected() {
             true,
         ),
         ("a failed variable", "+A !A1", "A1", true),
-        ("a corrected variable", "+A !A1", "A2", false),
-        ("a newer version", "+A !B", "C", false),
+        ("another variable after it", "+A !A1", "A1 A2", true),
+        ("a variable after its revert", "+A !A1", "A2", false),
+        ("a newer version", "+A !B", "B C", false),
         ("a revert", "+A !B", "A", false),
         ("a revert, and maintenance", "+A !B", "A1", false),
         ("the button", "+A +B -B", "B", true),
@@ -270,7 +272,9 @@ fn a_commit_repeats_a_failure_until_it_is_reverted_or_corrected() {
         let history = history(script);
         let running = &history.running().unwrap().files;
         let failed = history.rolled_back();
-        let repeats = failed.is_some_and(|it| files(committed).repeats(&it.files, running));
+        let changes = Vec::from_iter(committed.split(' ').map(files));
+        let committed = changes.last().unwrap();
+        let repeats = failed.is_some_and(|it| committed.repeats(&it.files, running, &changes));
         assert_eq!(repeats, expected, "{case}");
     }
 }

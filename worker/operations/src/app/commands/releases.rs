@@ -14,7 +14,7 @@ use windlass_service::json_output::ListedRelease;
 
 use super::delivery::existing;
 use crate::app::history::records::{
-    AppRecords, HistoryDepth, local_rolls, release_state, sound_model,
+    AppRecords, HistoryDepth, RecordGap, local_rolls, release_state, sound_model,
 };
 use crate::app::history::setback::Setback;
 use crate::checkout::Checkout;
@@ -34,7 +34,9 @@ pub fn list(session: &Checkout, name: &str) -> Result<(Vec<ListedRelease>, Strin
     let setback = Setback::of(session, name, &mut records);
     let (history, console) = (&records.history, session.console());
     ensure!(
-        !records.is_unreachable || records.is_confirmed || !history.releases.is_empty(),
+        records.gap != Some(RecordGap::Unreachable)
+            || records.is_confirmed
+            || !history.releases.is_empty(),
         "neither a worker nor a node responds, so the releases of {name} are unknown"
     );
     if !records.is_confirmed && !history.releases.is_empty() {

@@ -10,7 +10,9 @@ use tokio::time::timeout;
 use windlass_adapters::git::app_files::AppReader;
 use windlass_adapters::node::Nodes;
 use windlass_engine::observed::Observed;
-use windlass_engine::releases::{AppFiles, AppHistory, AppRoll, ReleaseRecord, ReleaseState};
+use windlass_engine::releases::{
+    AppChange, AppFiles, AppHistory, AppRoll, ReleaseRecord, ReleaseState,
+};
 use windlass_engine::stored::node_releases;
 use windlass_model::ids::{NodeName, is_full_commit};
 use windlass_model::model::Model;
@@ -48,13 +50,23 @@ impl HistoryDepth {
 pub(crate) struct AppRecords {
     pub(crate) history: AppHistory,
     pub(crate) state: ReleaseState,
+    /// The changes of all applications whose rolls have failed, as the nodes record them.
+    pub(crate) failed: Vec<AppChange>,
     /// The application's files on the nodes.
     pub(crate) live: Option<AppFiles>,
     /// Whether the nodes or a worker have confirmed the history. This machine's rolls may be outdated.
     pub(crate) is_confirmed: bool,
-    /// Whether the cluster has real nodes, and none of them responds.
-    pub(crate) is_unreachable: bool,
+    pub(crate) gap: Option<RecordGap>,
     pub(crate) reader: AppReader,
+}
+
+/// Why it is unknown what the nodes run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecordGap {
+    /// The cluster has real nodes, and none of them responds.
+    Unreachable,
+    /// As in a shallow clone.
+    MissingCommit,
 }
 
 #[derive(Default)]
@@ -95,8 +107,14 @@ impl AppRecords {
         {
             history.add_predecessor(previous);
         }
+        let is_unreachable = !real.nodes.is_empty() && answers.observed.states().count() == 0;
+        let gap = match &state.live {
+            Some(files) if !reader.has_commits(files) => Some(RecordGap::MissingCommit),
+            _ => is_unreachable.then_some(RecordGap::Unreachable),
+        };
         Ok(Self {
-            is_unreachable: !real.nodes.is_empty() && answers.observed.states().count() == 0,
+            gap,
+            failed: failed_changes(&answers.observed, &state),
             history,
             state,
             live,
@@ -115,6 +133,16 @@ pub(crate) fn release_state(observed: &Observed) -> ReleaseState {
     let nodes = node_releases(observed, &BTreeMap::new());
     let record = ReleaseRecord::newest(&nodes).cloned().unwrap_or_default();
     record.state(&nodes)
+}
+
+fn failed_changes(observed: &Observed, state: &ReleaseState) -> Vec<AppChange> {
+    let nodes = node_releases(observed, &BTreeMap::new());
+    let stopped = ReleaseRecord::newest(&nodes).map(|record| record.stopped(&nodes));
+    let left_out = state.left_out.iter().filter(|it| !it.is_untried());
+    left_out
+        .chain(stopped.unwrap_or_default())
+        .cloned()
+        .collect()
 }
 
 /// The definitions that the nodes run.

@@ -62,8 +62,7 @@ impl ReleaseRevert {
             .join(setback.listed_changes())
             .ended(),
         ];
-        let mut others = BTreeSet::from_iter(paths.iter().filter_map(|path| stack_of(path)));
-        others.remove(name.as_str());
+        let others = sides.other_applications(name, &paths);
         let mut kept = setback.areas.clone();
         kept.retain(|area| sides.application(area).is_none());
         for (words, list) in [
@@ -103,6 +102,14 @@ impl Sides<'_> {
             has_failed && !is_spared
         });
         paths.cloned().collect()
+    }
+
+    fn other_applications(&self, name: &str, paths: &[String]) -> BTreeSet<String> {
+        let stacks = self.stacks();
+        let owners = paths
+            .iter()
+            .filter_map(|path| application_of(path, &stacks));
+        owners.filter(|it| *it != name).map(str::to_owned).collect()
     }
 
     fn stacks(&self) -> BTreeSet<String> {
@@ -148,6 +155,21 @@ mod tests {
             snapshot.entries.extend(file.entries);
         }
         snapshot
+    }
+
+    #[test]
+    fn another_application_is_named_for_any_of_its_files() {
+        let live = &snapshot("");
+        let sides = Sides {
+            committed: live,
+            tried: live,
+            live,
+        };
+        for other in ["stacks/wiki/c", "sites/wiki.yaml", "secrets/wiki_key.age"] {
+            let paths = ["sites/shop.yaml", other].map(str::to_owned);
+            let found = sides.other_applications("shop", &paths);
+            assert_eq!(Vec::from_iter(found), ["wiki"], "{other}");
+        }
     }
 
     #[test]

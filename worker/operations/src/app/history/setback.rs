@@ -6,9 +6,10 @@ use std::collections::BTreeSet;
 use windlass_adapters::git::checkout;
 use windlass_engine::releases::{AppFiles, AppVersion};
 use windlass_model::release::RolledFiles;
+use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Step, Text};
 
-use super::records::{AppRecords, HistoryDepth};
+use super::records::{AppRecords, HistoryDepth, RecordGap};
 use crate::checkout::Checkout;
 
 const MOST_LISTED: usize = 5;
@@ -30,42 +31,59 @@ pub(crate) struct Setback {
 impl Setback {
     /// Queries the nodes. The command continues if they do not respond, because it only commits.
     pub(crate) fn find(session: &Checkout, name: &str) -> Option<Self> {
-        let mut records = AppRecords::read(session, name, HistoryDepth::Present).ok()?;
-        if records.is_unreachable {
-            session.console().note(&format!(
-                "No node responds, so it is unknown whether the last release of {name} has failed."
-            ));
-        }
-        Self::of(session, name, &mut records)
+        Self::query(session, name, HistoryDepth::Present)
     }
 
     /// Queries the nodes, for a command that deploys the application again.
     pub(crate) fn announcement(session: &Checkout, name: &str) -> Option<Text> {
-        let mut records = AppRecords::read(session, name, HistoryDepth::Glance).ok()?;
-        Self::of(session, name, &mut records)?.carried_settings()
+        Self::query(session, name, HistoryDepth::Glance)?.carried_settings()
     }
 
+    fn query(session: &Checkout, name: &str, depth: HistoryDepth) -> Option<Self> {
+        let warn = |error: &anyhow::Error| {
+            let why = format!("The nodes' releases cannot be read ({error:#})");
+            note_uncertainty(session, name, &why);
+        };
+        let mut records = AppRecords::read(session, name, depth)
+            .inspect_err(warn)
+            .ok()?;
+        // A release needs no access to the nodes, so their silence is no news.
+        if depth == HistoryDepth::Glance && records.gap == Some(RecordGap::Unreachable) {
+            return None;
+        }
+        Self::of(session, name, &mut records)
+    }
+
+    /// Tells the owner if the records do not suffice to find one.
     pub(crate) fn of(session: &Checkout, name: &str, records: &mut AppRecords) -> Option<Self> {
+        if let Some(gap) = records.gap {
+            let why = match gap {
+                RecordGap::Unreachable => "No node responds",
+                RecordGap::MissingCommit => "This checkout lacks the commit that the nodes run",
+            };
+            note_uncertainty(session, name, why);
+            return None;
+        }
         let (running, live) = (records.live.clone()?, records.state.live.clone()?);
         let reader = &mut records.reader;
         let committed = reader.files(&RolledFiles::whole(&checkout::head(session.repo())?))?;
-        // A worker records what it leaves out. A manual roll has only its report.
-        let left_out = records.state.left_out.iter().filter(|it| !it.is_untried());
-        let left_out = left_out.map(|it| (it.head.clone(), it.areas.clone()));
-        let mut candidates = Vec::from_iter(left_out);
+        // A worker records its failures on the nodes. A manual roll has only its report.
+        let recorded = records.failed.iter();
+        let mut candidates = Vec::from_iter(recorded.map(|it| (it.head.clone(), it.areas.clone())));
         candidates.retain(|(_, areas)| reader.has_any(&committed.commit, areas));
         let manual = records
             .history
             .rolled_back()
             .and_then(|it| it.roll.as_ref());
         candidates.extend(manual.map(|roll| (roll.commit.clone(), BTreeSet::new())));
+        let changes = reader.changes_since(&committed.commit, &running);
         let (tried, areas) = candidates.into_iter().find(|(commit, _)| {
             let failed = reader.files(&RolledFiles::whole(commit));
-            failed.is_some_and(|failed| committed.repeats(&failed, &running))
+            failed.is_some_and(|failed| committed.repeats(&failed, &running, &changes))
         })?;
         Some(Self {
             name: name.to_owned(),
-            changes: reader.changes_since(&committed.commit, &running),
+            changes,
             running,
             live,
             tried,
@@ -106,6 +124,11 @@ impl Setback {
         let (name, commit) = (&self.name, &self.running.commit);
         Step::new(words).command(format!("windlass app rollback {name} --to {commit:.12}"))
     }
+}
+
+fn note_uncertainty(session: &Checkout, name: &str, why: &str) {
+    let text = format!("{why}, so it is unknown whether the last release of {name} has failed.");
+    session.console().note(&clean(&text));
 }
 
 /// The changes that bring no other version than the one before them.
