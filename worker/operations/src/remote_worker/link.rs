@@ -12,6 +12,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use tokio::process::Command;
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::timeout;
 use windlass_adapters::node::{Nodes, SshLogin};
 use windlass_model::ids::NodeName;
 use windlass_model::model::Model;
@@ -49,12 +50,18 @@ pub struct WorkerLink {
     node: NodeName,
     pub cluster: String,
     is_interactive: bool,
+    /// How long a command may take whose output is read.
+    patience: Option<Duration>,
     runtime: Runtime,
 }
 
 impl WorkerLink {
     /// Prefers a worker whose service runs.
     pub fn open(session: &Checkout) -> Result<Self> {
+        Self::open_with(session, None)
+    }
+
+    pub(crate) fn open_with(session: &Checkout, patience: Option<Duration>) -> Result<Self> {
         let model = workers::usable_model(session)?;
         let hosts = workers::defined(&model)?;
         ensure!(
@@ -63,7 +70,8 @@ impl WorkerLink {
         );
         let (mut stopped, mut reasons) = (None, Vec::new());
         for host in &hosts {
-            let (link, name) = (Self::new(session, &model, host)?, host.name());
+            let (mut link, name) = (Self::new(session, &model, host)?, host.name());
+            link.patience = patience;
             match with_touch_hint(session.console(), name, || link.read(SERVICE_STATE, &[])) {
                 Ok(state) if state.trim() == "active" => return Ok(link),
                 Ok(state) if state.is_empty() => {
@@ -107,6 +115,7 @@ impl WorkerLink {
             node,
             cluster: model.cluster.name.to_string(),
             is_interactive: session.console().is_interactive(),
+            patience: None,
             runtime: runtime()?,
         })
     }
@@ -224,7 +233,16 @@ impl WorkerLink {
     }
 
     fn read(&self, script: &str, arguments: &[&str]) -> Result<String> {
-        let ended = self.ssh(script, arguments, false)?.into_std().output()?;
+        let mut ssh = self.ssh(script, arguments, false)?;
+        let ended = match self.patience {
+            None => ssh.into_std().output()?,
+            Some(limit) => {
+                ssh.stdin(Stdio::null()).kill_on_drop(true);
+                let reading = Box::pin(async { timeout(limit, ssh.output()).await });
+                let late = || format!("{} has not responded in time", self.node);
+                self.runtime.block_on(reading).with_context(late)??
+            }
+        };
         let why = String::from_utf8_lossy(&ended.stderr);
         ensure!(
             self.exit_status(ended.status)? == 0,

@@ -97,13 +97,12 @@ pub async fn releases<N: NodeWriter>(nodes: &N, names: &[NodeName]) -> Observed 
     }
 }
 
-/// As `releases`, without waiting for a node that is down.
-pub async fn first_answers(nodes: &impl NodeWriter, model: &Model) -> Observed {
+/// As `releases`, without waiting for a node that is down. `all` keeps the answers if the caller gives up.
+pub async fn first_answers(nodes: &impl NodeWriter, model: &Model, all: &mut Observed) {
     let mut queries = FuturesUnordered::new();
     for name in model.nodes.keys() {
         queries.push(releases(nodes, std::slice::from_ref(name)));
     }
-    let mut all = Observed::default();
     loop {
         let answer = match all.states().count() {
             0 => queries.next().await,
@@ -111,7 +110,7 @@ pub async fn first_answers(nodes: &impl NodeWriter, model: &Model) -> Observed {
         };
         match answer {
             Some(answer) => all.nodes.extend(answer.nodes),
-            None => return all,
+            None => return,
         }
     }
 }

@@ -38,12 +38,19 @@ pub(crate) enum HistoryDepth {
 }
 
 impl HistoryDepth {
-    /// How long the command waits for the nodes.
+    /// How long the command waits for the nodes, and for each answer of a worker.
     fn patience(self) -> Duration {
         match self {
             Self::Glance => Duration::from_secs(4),
-            Self::Present | Self::Whole => Duration::from_secs(15),
+            // A shorter time would take a slow login through a jump node for no answer.
+            Self::Present => Duration::from_secs(6),
+            Self::Whole => Duration::from_secs(15),
         }
+    }
+
+    /// A CI job that releases needs only the right to push, and its failed logins could get it banned.
+    fn may_log_in(self, session: &Checkout) -> bool {
+        self != Self::Glance || session.names_key() || std::env::var_os("CI").is_none()
     }
 }
 
@@ -170,11 +177,11 @@ async fn query_nodes(
     depth: HistoryDepth,
     answers: &mut NodeAnswers,
 ) -> Result<()> {
-    if model.nodes.is_empty() || session.ssh_key().is_err() {
+    if model.nodes.is_empty() || session.ssh_key().is_err() || !depth.may_log_in(session) {
         return Ok(());
     }
     let nodes = session.nodes(model)?;
-    answers.observed = observe::first_answers(&*nodes, model).await;
+    observe::first_answers(&*nodes, model, &mut answers.observed).await;
     if depth == HistoryDepth::Whole {
         answers.previous = previous_release(&nodes, &answers.observed).await;
     }
@@ -204,7 +211,7 @@ fn worker_rolls(session: &Checkout, name: &str) -> Option<Vec<AppRoll>> {
         return None;
     }
     let words = ["app", "releases", name, "--rolls"].map(str::to_owned);
-    let rolls = WorkerLink::open(session)
+    let rolls = WorkerLink::open_with(session, Some(HistoryDepth::Whole.patience()))
         .and_then(|link| Ok(serde_json::from_str(&link.windlass_output(&words)?)?));
     or_warning(session, "the worker's", rolls)
 }

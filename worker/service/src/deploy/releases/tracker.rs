@@ -131,7 +131,8 @@ impl<F: Fleet> ReleaseTracker<'_, F> {
         if let Some(model) = model.filter(|_| is_tracked)
             && let Ok(nodes) = self.fleet.nodes(&model)
         {
-            let observed = observe::first_answers(&nodes, &model).await;
+            let mut observed = Observed::default();
+            observe::first_answers(&nodes, &model, &mut observed).await;
             let mut reading = ReleaseReading::of(&observed, &BTreeMap::new(), source).await?;
             let ended = report.and_then(|it| it.bundle.zip(TrialVerdict::of(&it.outcome)));
             let next = ended.and_then(|(of, verdict)| reading.record.conclude(of, verdict));
