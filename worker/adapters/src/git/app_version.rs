@@ -1,7 +1,7 @@
 //! Reads an application's version from its stack's folder. It loads no model, because a history has
 //! hundreds of commits, and some of them were refused.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
 use git2::{Oid, Repository, Tree};
@@ -11,7 +11,7 @@ use windlass_model::ids::Digest;
 use windlass_model::model::compose_syntax::{
     COMPOSE_FILES, ImageName, expanded, first_assignment, is_backend, is_proxy,
 };
-use windlass_model::yaml::{Written, as_tree};
+use windlass_model::yaml::{Written, YamlContent, as_tree};
 
 use super::tree::small_file;
 
@@ -25,15 +25,19 @@ pub(super) fn entries(tree: &Tree<'_>) -> BTreeMap<String, Oid> {
 }
 
 /// `None` without a readable Compose file.
-pub(super) fn read(repository: &Repository, stack: Oid) -> Option<AppVersion> {
+pub fn read(repository: &Repository, stack: Oid) -> Option<AppVersion> {
     let folder = repository.find_tree(stack).ok()?;
     let file = |name: &str| small_file(repository, &folder, name);
     let compose = as_tree("", &COMPOSE_FILES.into_iter().find_map(file)?).ok()?;
     let variables = variables(&String::from_utf8_lossy(&file(".env").unwrap_or_default()));
     let value = |node: &Written| expanded(node.text()?, &variables);
     let source = |key: &str| value(compose.get("x-source")?.get(key)?);
+    let services = compose.get("services")?.entries();
+    let env_files = services.iter().flat_map(|(_, keys)| env_files(keys));
+    let mut settings = BTreeSet::from_iter(env_files.filter_map(value).map(|path| relative(&path)));
+    settings.extend(COMPOSE_FILES.into_iter().chain([".env"]).map(PathBuf::from));
     let (mut origins, mut names) = (BTreeMap::new(), Vec::new());
-    for (service, keys) in compose.get("services")?.entries() {
+    for (service, keys) in services {
         let policy = keys.get("pull_policy").and_then(|it| it.text());
         let image = keys.get("image").filter(|_| policy != Some("build"));
         let (origin, name) = match (image.and_then(value), keys.get("build")) {
@@ -42,7 +46,7 @@ pub(super) fn read(repository: &Repository, stack: Oid) -> Option<AppVersion> {
             (Some(image), _) => (image.clone(), image_version(&image)),
             (None, Some(build)) => {
                 let path = value(build.get("context").unwrap_or(build)).unwrap_or_default();
-                let digest = context_digest(repository, &folder, &path);
+                let digest = context_digest(repository, &folder, &path, &settings);
                 (digest.to_string(), digest.short())
             }
             (None, None) => continue,
@@ -80,27 +84,101 @@ fn image_version(image: &str) -> String {
     }
 }
 
+/// The paths of a service's `env_file`, as they are written.
+fn env_files(service: &Written) -> impl Iterator<Item = &Written> {
+    let items = service.get("env_file").map(|node| match &node.value {
+        YamlContent::List(items) => items.as_slice(),
+        _ => std::slice::from_ref(node),
+    });
+    let items = items.into_iter().flatten();
+    items.map(|item| item.get("path").unwrap_or(item))
+}
+
+fn relative(path: &str) -> PathBuf {
+    let parts = Path::new(path).components();
+    parts.filter(|it| *it != Component::CurDir).collect()
+}
+
 /// A context that is no folder of the stack, such as a Git URL, is its own content.
-fn context_digest(repository: &Repository, stack: &Tree<'_>, context: &str) -> Digest {
-    let parts = Path::new(context).components();
-    let path = PathBuf::from_iter(parts.filter(|it| *it != Component::CurDir));
-    let is_whole = path.as_os_str().is_empty();
-    let id = match is_whole {
+fn context_digest(
+    repository: &Repository,
+    stack: &Tree<'_>,
+    context: &str,
+    settings: &BTreeSet<PathBuf>,
+) -> Digest {
+    let path = relative(context);
+    let id = match path.as_os_str().is_empty() {
         true => Some(stack.id()),
         false => stack.get_path(&path).ok().map(|it| it.id()),
     };
-    let Some(tree) = id.and_then(|id| repository.find_tree(id).ok()) else {
-        return Digest::of(context.as_bytes());
-    };
-    let mut files = entries(&tree);
-    files.retain(|name, _| !(is_whole && is_setting(name)));
-    Digest::of_parts(
-        files
-            .iter()
-            .flat_map(|(name, id)| [name.as_bytes(), id.as_bytes()]),
-    )
+    let digest = id.and_then(|id| folder_digest(repository, id, &path, settings));
+    digest.unwrap_or_else(|| Digest::of(context.as_bytes()))
 }
 
-fn is_setting(file: &str) -> bool {
-    COMPOSE_FILES.contains(&file) || file.split('.').skip(1).any(|part| part == "env")
+/// The digest of a folder without the `settings`, which are no part of a version. `None` for a file.
+fn folder_digest(
+    repository: &Repository,
+    id: Oid,
+    path: &Path,
+    settings: &BTreeSet<PathBuf>,
+) -> Option<Digest> {
+    let mut parts = Vec::new();
+    for (name, id) in entries(&repository.find_tree(id).ok()?) {
+        let path = path.join(&name);
+        let content = match settings.iter().any(|it| it.starts_with(&path)) {
+            true => folder_digest(repository, id, &path, settings).map(|it| it.to_string()),
+            false => Some(id.to_string()),
+        };
+        parts.extend(
+            content
+                .into_iter()
+                .flat_map(|content| [name.clone(), content]),
+        );
+    }
+    Some(Digest::of_parts(parts.iter().map(String::as_bytes)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const COMPOSE: &str =
+        "services: { web: { build: ., env_file: [./vars, { path: conf/vars }] } }";
+
+    /// The version of a stack in which this file is edited.
+    fn version(repository: &Repository, edited: &str) -> AppVersion {
+        let mut update = git2::build::TreeUpdateBuilder::new();
+        for path in [
+            "compose.yaml",
+            ".env",
+            "vars",
+            "conf/vars",
+            "conf/code",
+            "code.env",
+        ] {
+            let text = format!("{COMPOSE}\n# {}\n", path == edited);
+            let blob = repository.blob(text.as_bytes()).unwrap();
+            update.upsert(path, blob, git2::FileMode::Blob);
+        }
+        let empty = repository.treebuilder(None).unwrap().write().unwrap();
+        let tree = update.create_updated(repository, &repository.find_tree(empty).unwrap());
+        read(repository, tree.unwrap()).unwrap()
+    }
+
+    #[test]
+    fn the_env_files_in_a_build_context_are_no_part_of_its_version() {
+        let dir = tempfile::tempdir().unwrap();
+        let repository = Repository::init_bare(dir.path()).unwrap();
+        for (edited, is_like) in [
+            ("compose.yaml", true),
+            (".env", true),
+            ("vars", true),
+            ("conf/vars", true),
+            ("conf/code", false),
+            ("code.env", false),
+        ] {
+            let found = version(&repository, edited).is_like(&version(&repository, ""));
+            assert_eq!(found, is_like, "{edited}");
+        }
+    }
 }

@@ -2,7 +2,7 @@
 //! executed or written to disk.
 
 pub mod app_files;
-mod app_version;
+pub mod app_version;
 pub mod blobs;
 pub mod built_in;
 mod cache_files;

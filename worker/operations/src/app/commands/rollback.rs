@@ -6,7 +6,8 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use git2::{Oid, Repository};
-use windlass_adapters::git::checkout;
+use windlass_adapters::git::{app_version, checkout};
+use windlass_engine::releases::AppVersion;
 use windlass_model::model::compose_syntax::{COMPOSE_FILES, is_backend};
 use windlass_model::model::stack::{ServiceKind, Stack};
 use windlass_model::release::RolledFiles;
@@ -29,6 +30,7 @@ use crate::setup::git;
 /// A stack in one commit of the cluster.
 struct StackVersion {
     rev: String,
+    version: AppVersion,
     compose: ComposeFile,
     /// Each service's image or build context.
     origins: BTreeMap<String, String>,
@@ -83,7 +85,7 @@ pub fn run(edit: &AppEdit<'_>, to: Option<&str>, yes: bool) -> Result<()> {
     let mut message =
         Message::new(Level::Fine, headline).about("Its variables and data stay as they are.");
     message.about.extend(files.sentences());
-    match about_jobs(&change, defined).filter(|_| !now.is_like(&target)) {
+    match about_jobs(&change, defined).filter(|_| !now.version.is_like(&target.version)) {
         Some(JobOutlook::Skipped(sentence)) => message.about.push(sentence),
         Some(JobOutlook::MayRun(sentence)) => doubts.push(sentence),
         None => {}
@@ -219,7 +221,7 @@ fn mounted_files(
         }
     }
     let mut releases = Vec::from_iter(versions.windows(2).rev());
-    releases.retain(|pair| !pair[0].is_like(pair[1]));
+    releases.retain(|pair| !pair[0].version.is_like(&pair[1].version));
     let mut files = RestoredFiles::default();
     for file in mounted {
         let mut content = now.files.get(&file).copied();
@@ -324,8 +326,12 @@ impl StackVersion {
                 .filter(|it| is_built(&service) || !is_backend(it));
             origins.extend(origin.map(|origin| (name, origin)));
         }
+        let folder = format!("{rev}:./");
+        let folder = git::run(dir, &["rev-parse", "--verify", "--end-of-options", &folder])?;
+        let version = app_version::read(repository, Oid::from_str(folder.trim())?);
         Ok(Self {
             rev: rev.to_owned(),
+            version: version.unwrap_or_default(),
             compose,
             origins,
             files,
@@ -337,18 +343,5 @@ impl StackVersion {
         self.files
             .iter()
             .filter(move |(file, _)| Path::new(file).starts_with(&path))
-    }
-
-    /// Adding or removing a service makes no new version.
-    fn is_like(&self, other: &Self) -> bool {
-        let commits = self
-            .compose
-            .source("commit")
-            .zip(other.compose.source("commit"));
-        commits.is_none_or(|(own, theirs)| own == theirs)
-            && self.origins.iter().all(|(name, own)| {
-                let theirs = other.origins.get(name);
-                theirs.is_none_or(|theirs| own == theirs && self.below(own).eq(other.below(own)))
-            })
     }
 }
