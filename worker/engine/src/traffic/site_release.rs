@@ -36,6 +36,9 @@ pub enum ReleaseResult {
     Undone,
     /// A commit that brings back an earlier version, such as a revert or `app rollback`.
     Returned,
+    /// A commit that brings back earlier settings of the same version. The end of maintenance
+    /// cannot be told from the revert of a variable.
+    Reset,
 }
 
 /// Whether what a release has brought is still in place.
@@ -109,6 +112,13 @@ fn standings(releases: &[PastRelease]) -> Vec<(ReleaseResult, ReleaseTenure)> {
         let target = return_target(&earlier, release);
         let result = match target {
             _ if release.fate == ReleaseFate::Restored => ReleaseResult::Undone,
+            Some(_)
+                if earlier
+                    .last()
+                    .is_some_and(|it| it.files.version.is_like(&release.files.version)) =>
+            {
+                ReleaseResult::Reset
+            }
             Some(_) => ReleaseResult::Returned,
             None => ReleaseResult::RolledOut,
         };

@@ -201,8 +201,10 @@ impl<'a> WatchInput<'a> {
             gap <= UNTRIED && -between.log_odds(raised, rise.usual_share().min(raised)) < WORKED;
         // The failures may be left over from a release that was rolled back meanwhile.
         let is_interrupted = self.releases.iter().any(|it| {
-            matches!(it.result, ReleaseResult::Undone | ReleaseResult::Returned)
-                && (release.ended..=rise.since).contains(&it.ended)
+            matches!(
+                it.result,
+                ReleaseResult::Undone | ReleaseResult::Returned | ReleaseResult::Reset
+            ) && (release.ended..=rise.since).contains(&it.ended)
         });
         let is_related = release.tenure == ReleaseTenure::Serving
             && !release.former.is_empty()

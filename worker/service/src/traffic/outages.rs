@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_engine::members::Standing;
+use windlass_engine::members::{MachineStanding, Standing};
 use windlass_engine::traffic::{ClusterOutage, OutageCause};
 use windlass_model::ids::NodeName;
 use windlass_report::report::alert::{AlertKey, AlertKind};
@@ -16,15 +16,14 @@ pub(crate) fn outages(
     faults: &BTreeMap<AlertKey, Timestamp>,
     standings: &[Standing],
 ) -> Vec<ClusterOutage> {
-    // The fault of a component without members can be the release's own.
-    let has_members = |name: &str| {
+    let is_failing_over = |name: &str| {
         let mut all = standings.iter();
-        all.any(|it| it.component.as_str() == name && !it.machines.is_empty())
+        all.any(|it| it.component.as_str() == name && has_lost_some(&it.machines))
     };
     let faults = faults.iter().filter_map(|(key, since)| {
         let cause = match key.kind {
             AlertKind::NodeAway => OutageCause::LostNode(key.subject.parse().ok()?),
-            AlertKind::Component if has_members(&key.subject) => {
+            AlertKind::Component if is_failing_over(&key.subject) => {
                 OutageCause::Failover(key.subject.clone())
             }
             _ => return None,
@@ -40,9 +39,38 @@ pub(crate) fn outages(
     outages.collect()
 }
 
+/// Whether some members are out, and others can take over. Any other fault of a component can be the
+/// release's own, as when that overloads a database.
+fn has_lost_some(members: &[MachineStanding]) -> bool {
+    members.iter().any(|it| it.is_in) && members.iter().any(|it| !it.is_in)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failover_needs_a_lost_member_and_another_that_is_in() {
+        for (members, expected) in [
+            ("", false),
+            ("+", false),
+            ("-", false),
+            ("+++", false),
+            ("---", false),
+            ("+-+", true),
+        ] {
+            let standings = members.chars().map(|sign| MachineStanding {
+                node: "vps1".parse().unwrap(),
+                is_in: sign == '+',
+                says: String::new(),
+            });
+            assert_eq!(
+                has_lost_some(&Vec::from_iter(standings)),
+                expected,
+                "{members}"
+            );
+        }
+    }
 
     #[test]
     fn an_application_s_own_faults_are_no_outage() {

@@ -160,6 +160,18 @@ fn a_reboot_or_a_failover_is_named_instead_of_a_release() {
 }
 
 #[test]
+fn the_end_of_maintenance_is_no_return_to_an_earlier_version() {
+    use crate::traffic::ReleaseResult::{Reset, Returned};
+    for (script, wanted) in [("REV", Reset), ("RRV", Returned)] {
+        let mut rolls = Rolls::default();
+        for (minute, what) in (1..).zip(script.chars()) {
+            rolls.add(what, minute);
+        }
+        assert_eq!(rolls.releases()[2].result, wanted, "{script}");
+    }
+}
+
+#[test]
 fn only_a_release_that_serves_is_blamed() {
     for (what, minutes, wanted) in [
         ("it serves", "Rff", Some("61")),

@@ -101,6 +101,7 @@ fn mark(view: &PageView, release: &SiteRelease, x: f64) -> Value {
         ReleaseResult::RolledOut => ("release", "rolled out"),
         ReleaseResult::Failed | ReleaseResult::Undone => ("rollback", "rolled back"),
         ReleaseResult::Returned => ("rollback", "returned to an earlier version"),
+        ReleaseResult::Reset => ("release", "returned to earlier settings"),
     };
     let commit = Text::commit(&release.commit, &release.subject).plain();
     let time = view.moment(Timestamp::from_second(release.ended).unwrap_or_default());
