@@ -8,9 +8,11 @@ use windlass_adapters::git::source::GitSource;
 use windlass_adapters::store::Store;
 use windlass_adapters::store::reports::Report;
 use windlass_engine::outcome::RollFailure;
-use windlass_engine::releases::{AppHistory, BranchHistory as _, PastRelease, ReleaseFate};
+use windlass_engine::releases::{BranchHistory as _, PastRelease, ReleaseFate};
 use windlass_model::ids::ClusterName;
+use windlass_model::release::RolledFiles;
 use windlass_report::report::applications::{ApplicationHealth, ApplicationTable};
+use windlass_report::report::escape::clean;
 use windlass_report::report::failure::{explanation, failed};
 
 use crate::app_history;
@@ -44,14 +46,34 @@ impl PushedApplications<'_> {
         for name in &names {
             let history =
                 app_history::of_worker(self.store, self.source, self.cluster, name).await?;
-            let report = match history.unsuccessful().and_then(|it| it.roll.as_ref()) {
+            let unsuccessful = match history.unsuccessful() {
+                Some(release) if self.is_committed(name, commit, release).await? => Some(release),
+                _ => None,
+            };
+            let report = match unsuccessful.and_then(|it| it.roll.as_ref()) {
                 Some(roll) => self.store.report(roll.report).await?,
                 None => None,
             };
             let failure = report.as_ref().and_then(|it| it.outcome.failure());
-            lines.push(line(name, &history, failure, self.health));
+            let running = history.running();
+            lines.push(match unsuccessful {
+                Some(release) => failure_line(name, release, running, failure),
+                None => running_line(name, running, self.health),
+            });
         }
         Ok(lines)
+    }
+
+    /// Whether the push or the branch still has this release. A revert is no release, so the history ends with the failure.
+    async fn is_committed(&self, name: &str, commit: &str, release: &PastRelease) -> Result<bool> {
+        let commits = [Some(commit.to_owned()), self.source.last_fetched().await];
+        let digest = release.files.digest;
+        let finding = self.source.with_app(name, move |reader| {
+            let commits = commits.iter().flatten();
+            let mut all = commits.filter_map(|it| reader.files(&RolledFiles::whole(it)));
+            all.any(|files| files.digest == digest)
+        });
+        Ok(finding.await?)
     }
 
     /// A push has no other record of its start than the newest commit that was reported before it.
@@ -76,31 +98,35 @@ impl PushedApplications<'_> {
     }
 }
 
-/// `failure` is that of the application's unsuccessful release.
-fn line(
+fn failure_line(
     name: &str,
-    history: &AppHistory,
+    release: &PastRelease,
+    running: Option<&PastRelease>,
     failure: Option<&RollFailure>,
+) -> String {
+    let (files, running) = (&release.files, running.map(|it| &it.files.version));
+    let what = match running.is_some_and(|it| it.is_like(&files.version)) {
+        true => format!("the change \"{}\"", clean(&files.subject)),
+        false => files.version.name.clone(),
+    };
+    let why = failure.map(|it| format!(": {}", failed(it).plain()));
+    let stays = running.filter(|_| release.fate != ReleaseFate::Stopped);
+    let stays = stays.map(|version| format!(" It stays at {}.", version.name));
+    let steps = failure
+        .map(|it| explanation(&it.message))
+        .unwrap_or_default();
+    let command = steps.into_iter().find_map(|step| step.command);
+    let command = command.map(|command| format!(" Next: {command}"));
+    let [why, stays, command] = [why, stays, command].map(Option::unwrap_or_default);
+    format!("{name}: {what} is not live{why}.{stays}{command}")
+}
+
+fn running_line(
+    name: &str,
+    running: Option<&PastRelease>,
     health: Option<&ApplicationTable>,
 ) -> String {
-    let version = |release: &PastRelease| release.files.version.name.clone();
-    let running = history.running().map(version);
-    if let Some(release) = history.unsuccessful() {
-        let why = failure.map(|it| format!(": {}", failed(it).plain()));
-        let stays = running.filter(|_| release.fate != ReleaseFate::Stopped);
-        let stays = stays.map(|version| format!(" It stays at {version}."));
-        let steps = failure
-            .map(|it| explanation(&it.message))
-            .unwrap_or_default();
-        let command = steps.into_iter().find_map(|step| step.command);
-        let command = command.map(|command| format!(" Next: {command}"));
-        let [why, stays, command] = [why, stays, command].map(Option::unwrap_or_default);
-        return format!(
-            "{name}: {} is not live{why}.{stays}{command}",
-            version(release)
-        );
-    }
-    let Some(version) = running else {
+    let Some(version) = running.map(|it| &it.files.version.name) else {
         return format!("{name}: no release is rolled out.");
     };
     let row = health.and_then(|table| table.rows().get(name));

@@ -366,4 +366,12 @@ async fn a_push_of_several_applications_ends_with_a_line_for_each() {
             .filter_map(|line| line.split(" is not live").next()),
     );
     assert_eq!(starts, ["shop: bad2", "wiki: bad4"]);
+
+    let head = commit(&world, "shop:good1 wiki:good5");
+    outcome(&world, EventKind::Moved).await;
+    let lines = applications.lines(&head, false).await.unwrap();
+    assert_eq!(
+        lines,
+        ["shop: good1 is rolled out.", "wiki: good5 is rolled out."]
+    );
 }
