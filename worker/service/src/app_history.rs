@@ -9,7 +9,7 @@ use windlass_adapters::git::source::{GitSource, known_files};
 use windlass_adapters::queue::EventKind;
 use windlass_adapters::store::Store;
 use windlass_adapters::store::reports::Report;
-use windlass_engine::releases::{AppHistory, AppRoll, ReleaseRoll, RollEnding};
+use windlass_engine::releases::{AppFiles, AppHistory, AppRoll, ReleaseRoll, RollEnding};
 use windlass_model::ids::ClusterName;
 use windlass_model::release::RolledFiles;
 use windlass_report::report::message::Text;
@@ -19,6 +19,7 @@ use crate::deploy::releases::SeenReleases;
 
 /// So many reports are read, which are all that a store keeps.
 const REPORTS: u32 = 1000;
+const MOST_LISTED: usize = 5;
 /// The database of manual rolls, with their journal.
 pub const MANUAL_DATABASE: &str = "rolls.db";
 
@@ -120,6 +121,32 @@ pub(crate) async fn of_worker(
         AppHistory::derive(&rolls, live.and_then(|it| reader.files(&it)).as_ref())
     });
     Ok(deriving.await?)
+}
+
+/// Names the settings that were reported as rolled back, and have gone live with the running release.
+pub(crate) async fn revived_settings(
+    store: &Store,
+    source: &GitSource,
+    cluster: &ClusterName,
+    name: &str,
+) -> Result<Option<Text>> {
+    let history = of_worker(store, source, cluster, name).await?;
+    let finding = source.with_app(name, move |reader| {
+        history.revived_settings(|before, running| reader.changes_since(&running.commit, before))
+    });
+    let revived = finding.await?;
+    let words = "These changes were rolled back earlier, and have now taken effect too: ";
+    Ok((!revived.is_empty()).then(|| {
+        Text::from(words)
+            .join(listed_changes(revived.iter()))
+            .ended()
+    }))
+}
+
+/// The newest first, because a long list is cut.
+pub fn listed_changes<'a>(changes: impl DoubleEndedIterator<Item = &'a AppFiles>) -> Text {
+    let quoted = changes.rev().map(|it| format!("\"{}\"", it.subject));
+    Text::list(quoted, MOST_LISTED)
 }
 
 /// The commit of its own repository that an application runs, and since when.

@@ -43,6 +43,16 @@ impl AppFiles {
 }
 
 impl AppVersion {
+    /// Of the changes that follow this version, those that bring no other version than the one before them.
+    pub fn settings_changes<'a>(&self, changes: &'a [AppFiles]) -> Vec<&'a AppFiles> {
+        let before = [self]
+            .into_iter()
+            .chain(changes.iter().map(|it| &it.version));
+        let pairs = changes.iter().zip(before);
+        let kept = pairs.filter(|(change, before)| change.version.is_like(before));
+        kept.map(|(change, _)| change).collect()
+    }
+
     /// Adding or removing a service makes no new version.
     pub fn is_like(&self, other: &Self) -> bool {
         let commits = self.commit.as_ref().zip(other.commit.as_ref());

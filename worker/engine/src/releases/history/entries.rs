@@ -153,6 +153,31 @@ impl AppHistory {
         self.releases.last().filter(|it| it.served.is_none())
     }
 
+    /// The settings that were rolled back, and have gone live with the running release.
+    /// `changes_between` gives the commits from one release to a later one, the oldest first.
+    pub fn revived_settings(
+        &self,
+        changes_between: impl FnOnce(&AppFiles, &AppFiles) -> Vec<AppFiles>,
+    ) -> Vec<AppFiles> {
+        let mut served = self.releases.iter().rev().filter(|it| it.served.is_some());
+        let (Some(running), Some(before)) = (served.next(), served.next()) else {
+            return Vec::new();
+        };
+        let changes = changes_between(&before.files, &running.files);
+        let was_rolled_back = |change: &AppFiles| {
+            use ReleaseFate::{Failed, Stopped, Undone};
+            let mut own = self
+                .releases
+                .iter()
+                .filter(|it| it.files.digest == change.digest);
+            own.any(|it| matches!(it.fate, Failed | Stopped | Undone))
+        };
+        let last = changes.iter().rposition(was_rolled_back);
+        let rolled_back = &changes[..last.map_or(0, |last| last + 1)];
+        let settings = before.files.version.settings_changes(rolled_back);
+        settings.into_iter().cloned().collect()
+    }
+
     /// The last release of the version that served before the running one.
     pub fn previous_version(&self) -> Option<&PastRelease> {
         self.versions().into_iter().nth_back(1)

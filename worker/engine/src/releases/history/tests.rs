@@ -278,3 +278,26 @@ fn a_commit_repeats_a_failure_until_it_is_reverted_or_replaced() {
         assert_eq!(repeats, expected, "{case}");
     }
 }
+
+#[test]
+fn a_release_revives_the_failed_settings_that_are_still_committed() {
+    for (case, script, commits, expected) in [
+        ("a failed variable", "+A !A1 +B1", "A1 B1", "A1"),
+        (
+            "it has failed with a version",
+            "+A !B1 +C1",
+            "A1 B1 C1",
+            "A1",
+        ),
+        ("the button", "+A +A1 -A1 +B1", "A1 B1", "A1"),
+        ("it was reverted", "+A !A1 +B", "B", ""),
+        ("a failed build", "+A !B +C", "B C", ""),
+        ("nothing has failed", "+A +B1", "A1 B1", ""),
+        ("a first release", "!A +B", "A B", ""),
+    ] {
+        let revived =
+            history(script).revived_settings(|_, _| commits.split(' ').map(files).collect());
+        let found = Vec::from_iter(revived.into_iter().map(|it| it.commit));
+        assert_eq!(found.join(" "), expected, "{case}");
+    }
+}

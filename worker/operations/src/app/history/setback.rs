@@ -4,15 +4,14 @@
 use std::collections::BTreeSet;
 
 use windlass_adapters::git::checkout;
-use windlass_engine::releases::{AppFiles, AppVersion};
+use windlass_engine::releases::AppFiles;
 use windlass_model::release::RolledFiles;
 use windlass_report::report::escape::clean;
 use windlass_report::report::message::{Step, Text};
+use windlass_service::app_history::listed_changes;
 
 use super::records::{AppRecords, HistoryDepth, RecordGap};
 use crate::checkout::Checkout;
-
-const MOST_LISTED: usize = 5;
 
 pub(crate) struct Setback {
     pub(crate) name: String,
@@ -93,7 +92,7 @@ impl Setback {
     }
 
     pub(crate) fn listed_changes(&self) -> Text {
-        listed(self.changes.iter())
+        listed_changes(self.changes.iter())
     }
 
     /// For a command whose change may be the correction, and so goes to the committed version.
@@ -114,9 +113,13 @@ impl Setback {
     }
 
     fn carried_settings(&self) -> Option<Text> {
-        let settings = settings_changes(&self.running.version, &self.changes);
+        let settings = self.running.version.settings_changes(&self.changes);
         let words = "These changes are not live after a failed release, and take effect too: ";
-        (!settings.is_empty()).then(|| Text::from(words).join(listed(settings.into_iter())).ended())
+        (!settings.is_empty()).then(|| {
+            Text::from(words)
+                .join(listed_changes(settings.into_iter()))
+                .ended()
+        })
     }
 
     /// A rollback to the running version only reverts.
@@ -129,20 +132,4 @@ impl Setback {
 fn note_uncertainty(session: &Checkout, name: &str, why: &str) {
     let text = format!("{why}, so it is unknown whether the last release of {name} has failed.");
     session.console().note(&clean(&text));
-}
-
-/// The changes that bring no other version than the one before them.
-fn settings_changes<'a>(running: &'a AppVersion, changes: &'a [AppFiles]) -> Vec<&'a AppFiles> {
-    let before = [running]
-        .into_iter()
-        .chain(changes.iter().map(|it| &it.version));
-    let pairs = changes.iter().zip(before);
-    let kept = pairs.filter(|(change, before)| change.version.is_like(before));
-    kept.map(|(change, _)| change).collect()
-}
-
-/// The newest first, because a long list is cut.
-fn listed<'a>(changes: impl DoubleEndedIterator<Item = &'a AppFiles>) -> Text {
-    let quoted = changes.rev().map(|it| format!("\"{}\"", it.subject));
-    Text::list(quoted, MOST_LISTED)
 }

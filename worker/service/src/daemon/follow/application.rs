@@ -7,12 +7,14 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use windlass_engine::follower::ReleaseOutcome;
 use windlass_model::model::follow_rule;
 use windlass_report::report::message::Message;
 use windlass_report::report::terminal::Layout;
 
 use super::session::{FETCH_PAUSE, FollowUpdate, Follower, TICK};
 use super::{application_ending, ending};
+use crate::app_history::revived_settings;
 use crate::daemon::app_follow::awaited::{AwaitedCommit, CommitStanding};
 use crate::daemon::app_follow::context::FollowContext;
 use crate::daemon::app_follow::obstacles::ReleaseDelay;
@@ -105,9 +107,18 @@ async fn follow_stack(
             let change = awaited.last_change(&head).await?;
             // The time of a long CI is no stalled roll.
             follower.came = Timestamp::now();
-            let roll = Box::pin(follower.follow(Some(change.clone()))).await?;
+            let mut roll = Box::pin(follower.follow(Some(change.clone()))).await?;
             let outcome = Box::pin(awaited.outcome(&change, &version)).await?;
             let (stack, commit) = (&awaited.rule.stack, &awaited.commit);
+            if matches!(outcome, ReleaseOutcome::Live(_)) {
+                let reconciler = &follower.deployer.reconciler;
+                let (store, source) = (&reconciler.store, &reconciler.pipeline.source);
+                let revived = revived_settings(store, source, &reconciler.cluster, stack.as_str());
+                match Box::pin(revived).await {
+                    Ok(sentence) => roll.0.about.extend(sentence),
+                    Err(error) => tracing::warn!(%error, "cannot read the application's releases"),
+                }
+            }
             return Ok(application_ending::rolled(
                 stack,
                 (commit, &version, how),
