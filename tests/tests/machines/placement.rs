@@ -98,6 +98,6 @@ fn a_sites_gates_follow_the_nodes_that_serve_it() -> Result<()> {
         "vars: { firewall: { open: [7000] } }\n",
     )?;
     cluster.commit("Open a port beside an instance that is down")?;
-    roll(&cluster)?.names(&["failed before the roll"]);
+    roll(&cluster)?.names(&["failing already"]);
     Ok(())
 }

@@ -69,7 +69,7 @@ fn a_gate_sees_what_the_node_in_from_sees() -> Result<()> {
     set_rule(&cluster, "vps1", "-p udp -j RETURN")?;
     let said = cluster.says(&["roll", "--yes"])?;
     said.names(&["homelab is skipped", "gates are not probed"])
-        .hides("failed before the roll");
+        .hides("failing already");
     assert!(vps1.sh("cat /etc/rules")?.contains("udp"));
     Ok(())
 }
