@@ -115,7 +115,8 @@ fn context_digest(
     digest.unwrap_or_else(|| Digest::of(context.as_bytes()))
 }
 
-/// The digest of a folder without the `settings`, which are no part of a version. `None` for a file.
+/// The digest of a folder without the `settings`, which are no part of a version. `None` for a file,
+/// and for a folder with nothing else.
 fn folder_digest(
     repository: &Repository,
     id: Oid,
@@ -135,7 +136,7 @@ fn folder_digest(
                 .flat_map(|content| [name.clone(), content]),
         );
     }
-    Some(Digest::of_parts(parts.iter().map(String::as_bytes)))
+    (!parts.is_empty()).then(|| Digest::of_parts(parts.iter().map(String::as_bytes)))
 }
 
 #[cfg(test)]

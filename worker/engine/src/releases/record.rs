@@ -322,3 +322,40 @@ fn passed(choice: &RollChoice) -> ReleaseState {
         has_caught_up: choice.purpose == RollPurpose::CatchUp,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_stopped_roll_has_stopped_changes() {
+        use TrialVerdict::{Failed, Passed, Stopped};
+        for (verdict, expected) in [
+            (Some(Stopped), 1),
+            (Some(Failed), 0),
+            (Some(Passed), 0),
+            (None, 0),
+        ] {
+            let trial = Trial {
+                choice: RollChoice {
+                    files: RolledFiles::whole("a"),
+                    purpose: RollPurpose::Deploy,
+                    tried: vec![AppChange::default()],
+                    left_out: Vec::new(),
+                    next: None,
+                },
+                turns: PlannedTurns {
+                    bundle: Digest::of(b""),
+                    generation: 1,
+                    targets: [("vps1".parse().unwrap(), Digest::of(b""))].into(),
+                },
+                verdict,
+            };
+            let record = ReleaseRecord {
+                trial: Some(trial),
+                ..ReleaseRecord::default()
+            };
+            assert_eq!(record.stopped(&[]).len(), expected, "{verdict:?}");
+        }
+    }
+}

@@ -178,14 +178,9 @@ impl AppHistory {
         settings.into_iter().cloned().collect()
     }
 
-    /// The last release of the version that served before the running one.
-    pub fn previous_version(&self) -> Option<&PastRelease> {
-        self.versions().into_iter().nth_back(1)
-    }
-
     /// The last release of each version that led to the running one, the oldest first. A return to
     /// a version drops those after it, so that a second rollback does not undo the first.
-    pub fn versions(&self) -> Vec<&PastRelease> {
+    fn versions(&self) -> Vec<&PastRelease> {
         let mut versions: Vec<&PastRelease> = Vec::new();
         for release in self.releases.iter().filter(|it| it.served.is_some()) {
             let is_like = |it: &&PastRelease| it.files.version.is_like(&release.files.version);

@@ -111,7 +111,10 @@ fn a_rollback_returns_to_the_version_that_served_before() {
         ("only the nodes answer", "nodes:A", "A", ""),
     ] {
         let history = history(script);
-        let found = [history.running(), history.previous_version()];
+        let target = history
+            .running()
+            .and_then(|it| history.rollback_target(&it.files.version));
+        let found = [history.running(), target];
         let found = found.map(|it| it.map_or("", |it| it.files.commit.as_str()));
         assert_eq!(found, [running, previous], "{case}");
     }

@@ -15,7 +15,8 @@ async fn history(worker: &Reconciler<Memory>, name: &str) -> (String, String) {
     let releases = history.releases.iter();
     let words = releases.map(|it| format!("{} {:?}", it.files.version.name, it.fate));
     let previous = history
-        .previous_version()
+        .running()
+        .and_then(|it| history.rollback_target(&it.files.version))
         .map(|it| it.files.subject.clone());
     (
         Vec::from_iter(words).join(", "),
