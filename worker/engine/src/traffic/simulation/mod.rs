@@ -1,4 +1,4 @@
-//! Plays seeded traffic against the code that a worker runs. docs/traffic.md states the rates, which
+//! Plays seeded traffic against the code that a worker runs. docs/failed-requests.md states the rates, which
 //! the tests print.
 
 mod proxy;
