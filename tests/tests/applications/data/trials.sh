@@ -135,11 +135,44 @@ a_killed_worker_leaves_the_visitors_on_the_old_container() {
     nothing_is_left_over
 }
 
+# The first node has only an edge then.
+another_edge_passes_through_the_trial() {
+    edit shop "s/^  web:/&\\n    x-node: $last/"
+    release three
+    roll
+    eventually all_serve three
+    NODES=$last is_stopped typo 4 20 "of shop failed on $last"
+}
+
+# The lab's machines see the host's memory. Here the system has 300 MiB of 900, and each container 160.
+two_applications_are_released_on_900_mib() {
+    cp -r stacks/shop stacks/kiosk
+    edit kiosk 's/9009:/9010:/; /^  db:\|^  migrate:\|^    depends_on:/d'
+    release three
+    sed -i 's/^    command: python3 .shop.py$/    command: env MIB=150 python3 \/shop.py/' stacks/{shop,kiosk}/compose.yaml
+    roll
+    # shellcheck disable=SC2016 # the node's variables
+    on vps1 'cp /proc/meminfo meminfo; mount --bind meminfo /proc/meminfo; cat >memory.sh; systemd-run -qdu memory timeout 300 sh memory.sh' <<'END'
+while sleep 0.1; do
+    printf 'MemAvailable: %8d kB\nSwapFree: 0 kB\n' $((1024 * (600 - 160 * $(pgrep -cxf 'python3 /shop.py')))) 1<>meminfo
+done
+END
+    on vps1 'truncate -s 41 meminfo'
+    visit vps1 orders 20
+    sed -i 's/RELEASE: [a-z]*/RELEASE: four/' stacks/{shop,kiosk}/compose.yaml
+    roll
+    leave vps1 orders 0
+    on vps1 'systemctl stop memory; umount /proc/meminfo; journalctl -u windlass-stacks | grep "memory is short"'
+    is 'four four' on vps1 'for port in 9009 9010; do curl -s 127.0.0.1:$port; echo; done | xargs'
+    rm -r stacks/kiosk
+}
+
 releases_are_tried() {
-    local case settings
+    local case settings own=another_edge_passes_through_the_trial
+    [ "$last" != vps1 ] || own=two_applications_are_released_on_900_mib
     settings=$(cat cluster.yaml)
     for case in the_shop_is_added a_good_release_costs_nothing a_typo a_crash a_migration_that_breaks_the_old_version a_hang \
-        one_failure_in_three a_killed_worker_leaves_the_visitors_on_the_old_container; do
+        one_failure_in_three a_killed_worker_leaves_the_visitors_on_the_old_container "$own"; do
         step "${case//_/ }"
         "$case"
     done

@@ -10,6 +10,7 @@ from urllib.request import urlopen
 
 RELEASE, SCHEMA = os.environ.get("RELEASE", ""), os.environ.get("SCHEMA", "1")
 ORDERS = itertools.count()
+BALLAST = b"x" * (int(os.environ.get("MIB", "0")) << 20)
 
 
 def order():
