@@ -159,7 +159,7 @@ mod tests {
         ] {
             let text = format!("{COMPOSE}\n# {}\n", path == edited);
             let blob = repository.blob(text.as_bytes()).unwrap();
-            update.upsert(path, blob, git2::FileMode::Blob);
+            update.upsert(path, blob, git2::FileMode::Blob).unwrap();
         }
         let empty = repository.treebuilder(None).unwrap().write().unwrap();
         let tree = update.create_updated(repository, &repository.find_tree(empty).unwrap());
