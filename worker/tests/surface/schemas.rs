@@ -132,6 +132,8 @@ fn what_earlier_releases_took_and_answered_is_taken_and_answered() {
         let mut broken = record::gone(&then, &now);
         // A map's default grows with its keys, and each key has a line for its own default.
         broken.retain(|line| !line.contains(" defaults to {\""));
+        // A trial has a lower default, as the upgrade notes say.
+        broken.retain(|line| !line.contains("site.traffic.tolerance defaults to"));
         let is_of = |names: &[&str], line: &str| {
             let place = line.rsplit(": ").next().unwrap_or_default();
             names.contains(&place.split(['.', ' ', '[', '(']).next().unwrap_or_default())

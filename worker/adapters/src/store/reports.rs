@@ -38,7 +38,12 @@ pub struct Report {
     /// What woke the worker: "push", "poll", "sweep" …
     pub trigger: String,
     /// Who asked for a rollback in the web UI, or the setting that did.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    // The flattened outcome has a key `by` of its own.
+    #[serde(
+        rename = "requested_by",
+        default,
+        skip_serializing_if = "Option::is_none"
+    )]
     pub by: Option<String>,
     #[schemars(with = "String")]
     pub started: Timestamp,
