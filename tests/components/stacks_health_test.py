@@ -96,6 +96,8 @@ class Draining(Tables):
             ("the edges have noticed", [idle], True, True),
             ("a request awaits its response", [idle, connection(9000, 5000)], True, False),
             ("a response is being streamed", [connection(1999, 5000)], True, False),
+            ("a first request", [f"{connection(9000, 9000)} bytes_received:80"], True, False),
+            ("answered at once", [f"{connection(9000, 9000)} bytes_sent:9 bytes_received:80"], True, True),
             ("a slow client", [connection(2000, 2010, "0 512")], True, False),
         ]
         self.check(drain_plan.is_clear, rows)

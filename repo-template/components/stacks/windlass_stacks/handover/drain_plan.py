@@ -42,4 +42,6 @@ def is_busy(connection: str) -> bool:
     """Of a line of `ss`: data is queued, the client spoke last, or the server spoke just now."""
     since = {name: int(value) for name, value in re.findall(r"\b(lastsnd|lastrcv):(\d+)", connection)}
     sent, received = since.get("lastsnd", 0), since.get("lastrcv", 0)
-    return connection.split()[:2] != ["0", "0"] or received < sent or sent < IDLE
+    # A new connection's first request can arrive within the same tick as its handshake.
+    is_unanswered = "bytes_received:" in connection and "bytes_sent:" not in connection
+    return connection.split()[:2] != ["0", "0"] or received < sent or sent < IDLE or is_unanswered
