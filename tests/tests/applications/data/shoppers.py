@@ -15,7 +15,7 @@ LONGEST = 300
 
 
 def ask(method, path, edge=EDGES[0]):
-    began, connection = time.time(), http.client.HTTPConnection(edge, timeout=70)
+    began, connection = time.time(), http.client.HTTPConnection(edge, timeout=10)
     try:
         connection.request(method, path, headers={"Host": "shop.example.org"})
         response = connection.getresponse()

@@ -129,8 +129,10 @@ a_killed_worker_leaves_the_visitors_on_the_old_container() {
     eventually on vps1 '[ "$(grep -c "^200 three" orders.log)" -ge 60 ]'
     is 0 on vps1 'grep -vc "^200 three" orders.log'
     on vps1 'systemctl reload haproxy'
-    fails roll
-    leave vps1 orders 20
+    fails windlass roll --yes
+    names 'with the old version'
+    # The first five are no longer in the log.
+    leave vps1 orders 15
     all_serve three || fail "three is not back"
     nothing_is_left_over
 }
