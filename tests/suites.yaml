@@ -1003,6 +1003,7 @@ suites:
 
   - name: applications-data
     image: stack
+    needs: [python]
     tests:
       - "windlass-tests::e2e applications::data::a_resync_keeps_files_and_volumes"
       - "windlass-tests::e2e applications::data::data_outside_volumes_outlasts_upgrades_and_removals"
@@ -1045,6 +1046,7 @@ suites:
 
   - name: applications-handover
     image: stack
+    debian_12: also
     needs: [python]
     tests:
       - "windlass-tests::e2e applications::data::one_node_fails_no_request_during_releases"
@@ -1055,6 +1057,8 @@ suites:
       - repo-template/components/stacks/
       - tests/lab/images/
       - tests/tests/applications/data
+      - worker/engine/src/traffic/trial
+      - worker/service/src/roll/trials.rs
 
   - name: applications-one-node
     image: stack
