@@ -219,7 +219,7 @@ fn other_failures_neither_fail_nor_stall_a_release() {
         (
             "a visitor's nonsense",
             case(repeated, repeated),
-            "4 grants 10, 9 grants 20, 17 grants 40, 21 passes",
+            "4 grants 10, 5 grants 0, 8 grants 20, 16 grants 40, 20 passes",
         ),
         (
             "long polling",

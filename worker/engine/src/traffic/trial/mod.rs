@@ -4,10 +4,11 @@
 mod protocol;
 mod round;
 mod service_trial;
+mod suspect;
 mod trials;
 
 #[cfg(test)]
 pub(super) use protocol::{Answers, ProxyReport, TrialCommand, TrialRow};
 pub use protocol::{Steering, TrialReport};
-pub(super) use service_trial::BUDGET;
+pub(super) use round::BUDGET;
 pub use trials::{TrialStep, Trials};

@@ -8,6 +8,9 @@ use super::protocol::{Answers, TrialRow};
 use crate::traffic::route::RequestRoute;
 use crate::traffic::tally::Tally;
 
+/// The failures that a new container may have in a round.
+pub(in crate::traffic) const BUDGET: u64 = 5;
+
 pub(super) type SiteRoute = (Label, RequestRoute);
 
 /// Times are seconds since the soak began.

@@ -6,22 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_model::model::names::Label;
 
 use super::protocol::{Answers, TrialRow};
-use super::round::{Contrast, Round, SiteRoute};
+use super::round::{BUDGET, Contrast, Round, SiteRoute};
+use super::suspect::Suspect;
 use crate::plan::GatedSite;
 use crate::traffic::route::{RequestRoute, RouteScope};
 use crate::traffic::tally::Tally;
 use crate::traffic::verdict::SiteBaseline;
 
-/// The failures that a new container may have in a round.
-pub(in crate::traffic) const BUDGET: u64 = 5;
 /// An outage can explain one round, if it ends just as the budget is spent.
 const STRIKES: usize = 2;
-/// For `Contrast::evidence`: chance exceeds it about once in 15,000 comparisons.
-const MIN_EVIDENCE: f64 = 8.0;
-/// The odds, as a logarithm, at which successes end a suspicion. That takes 15 at the default tolerance.
-const CLEARING_ODDS: f64 = -5.0;
-/// From this part of the tolerated share on, a few answers cannot rule out that it is exceeded.
-const DOUBT: f64 = 2.0 / 3.0;
 /// So many answers tell how a route is doing.
 const FEW: u64 = 3;
 /// Seconds for which the old container answers: as long as the new one has, within these bounds.
@@ -34,83 +27,14 @@ const HANG_SECONDS: u32 = 8;
 const PATIENCE: u64 = 6;
 const MOST_PATIENCE: u64 = 20;
 
-/// Routes of one site that are judged together.
-#[derive(Debug, Clone)]
-pub(super) struct Suspect {
-    pub(super) site: Label,
-    pub(super) scope: RouteScope,
-    /// The route with the most failures.
-    pub(super) worst: RequestRoute,
-    /// Of each round.
-    rounds: Vec<Contrast>,
-    hanging: u64,
-    /// When it last failed or hung.
-    failed_at: u32,
-    tolerance: f64,
-    /// The share that failed before the roll.
-    usual: f64,
-}
-
-impl Suspect {
-    pub(super) fn total(&self) -> Contrast {
-        Contrast::sum(&self.rounds)
-    }
-
-    fn latest(&self) -> Contrast {
-        self.rounds.last().copied().unwrap_or_default()
-    }
-
-    fn has_struck(&self) -> bool {
-        self.latest().is_strike(self.tolerance)
-    }
-
-    /// The rounds from `first` on, and after the last one in which the old container failed too.
-    fn unshared(&self, first: usize) -> &[Contrast] {
-        let is_shared = |it: &Contrast| it.new.failed > 0 && it.old.failed > 1 && it.is_shared();
-        let shared = self.rounds.iter().rposition(is_shared);
-        &self.rounds[shared.map_or(0, |index| index + 1).max(first)..]
-    }
-
-    fn is_proven(&self, first: usize, strikes: usize) -> bool {
-        let rounds = self.unshared(first);
-        let struck = rounds.iter().filter(|it| it.is_strike(self.tolerance));
-        let all = Contrast::sum(rounds);
-        struck.count() >= strikes && all.is_strike(self.tolerance) && all.evidence() >= MIN_EVIDENCE
-    }
-
-    /// Whether more requests are needed to judge it. `first`: the first round after the warm-up.
-    fn is_doubtful(&self, first: usize) -> bool {
-        let since_shared = self.unshared(0);
-        let shared = &self.rounds[..self.rounds.len() - since_shared.len()];
-        if since_shared.iter().all(|it| it.new.total() == 0) && !shared.is_empty() {
-            // An outage hides the release.
-            return shared[shared.len() - 1].new.succeeded == 0 || !is_usual(shared);
-        }
-        if is_usual(shared) && !since_shared.iter().any(|it| it.is_strike(self.tolerance)) {
-            return false;
-        }
-        let share = Contrast::sum(self.unshared(0)).new.share();
-        let counted = Contrast::sum(self.unshared(first)).new;
-        let odds = counted.log_odds(
-            (1.6 * self.tolerance).clamp(0.05, 0.99),
-            self.tolerance.max(0.04) / 4.0,
-        );
-        share > (self.tolerance * DOUBT).max(2.0 * self.usual) && odds > CLEARING_ODDS
-    }
-}
-
-/// Whether the old container has twice failed among successes, as with one visitor's nonsense.
-fn is_usual(shared: &[Contrast]) -> bool {
-    let last = shared.last_chunk::<2>();
-    last.is_some_and(|last| last.iter().all(|it| it.is_shared() && it.old.succeeded > 0))
-}
-
 #[derive(Debug, Clone)]
 pub(super) enum TrialVerdict {
     Fine,
     /// Nothing is wrong, but the new container has not had enough requests since its last grant.
     Young,
     Doubtful(Suspect),
+    /// The old container takes over, although budget is left.
+    Pause,
     /// `None` is no limit.
     Grant(Option<u64>),
     Failed(Suspect),
@@ -169,6 +93,11 @@ impl ServiceTrial {
             }
         }
         round.spent_at = round.spent_at.or_else(|| is_spent.then_some(at));
+    }
+
+    pub(super) fn pause(&mut self, at: u32) {
+        let last = self.rounds.len() - 1;
+        self.rounds[last].spent_at = Some(at);
     }
 
     pub(super) fn begin_round(&mut self, at: u32, budget: u64) {
@@ -377,6 +306,8 @@ impl ServiceTrial {
             {
                 TrialVerdict::Grant(Some(BUDGET))
             }
+            // The budget was raised for other failures than these.
+            Some(it) if self.budget > BUDGET && it.has_failed_budget() => TrialVerdict::Pause,
             Some(it) => TrialVerdict::Doubtful(it),
             None if now < round.began + around.exposure || round.new.iter().any(is_unanswered) => {
                 TrialVerdict::Young
@@ -396,7 +327,10 @@ impl ServiceTrial {
         let pause = (spent_at - round.began).clamp(SHORTEST_PAUSE, LONGEST_PAUSE);
         let old: Tally = round.old.values().map(|it| it.tally).sum();
         // Visitors gain nothing there, and may lose if a migration has broken it.
-        let is_old_failing = old.failed >= BUDGET && old.mostly_fails();
+        let is_unexplained = |it: &Suspect| it.latest().new.failed > 0 && !it.latest().is_shared();
+        let is_old_failing = old.failed >= BUDGET
+            && old.mostly_fails()
+            && (now < around.warm_up || !suspects.iter().any(is_unexplained));
         let has_hung = now >= spent_at.max(around.warm_up) + HANG_SECONDS;
         let is_compared = now >= spent_at + pause || is_old_failing || around.is_overdue;
         let strikes = if around.is_overdue { 1 } else { STRIKES };
@@ -419,7 +353,13 @@ impl ServiceTrial {
                 TrialVerdict::Grant(Some(BUDGET))
             }
             Some(it) if !is_compared || waits(it) => TrialVerdict::Doubtful(it.clone()),
-            Some(_) => TrialVerdict::Grant(Some(BUDGET)),
+            Some(_)
+                if suspects
+                    .iter()
+                    .any(|it| it.has_struck() && it.has_failed_budget()) =>
+            {
+                TrialVerdict::Grant(Some(self.budget))
+            }
             None if !is_compared => failing
                 .take(1)
                 .cloned()
@@ -430,7 +370,7 @@ impl ServiceTrial {
             None if is_old_failing && round.new.values().all(|it| it.tally.succeeded == 0) => {
                 TrialVerdict::Grant(Some(self.budget))
             }
-            None => TrialVerdict::Grant(Some(self.budget.saturating_mul(2))),
+            _ => TrialVerdict::Grant(Some(self.budget.saturating_mul(2))),
         }
     }
 }

@@ -7,7 +7,9 @@ use windlass_model::ids::NodeName;
 use windlass_model::model::names::Label;
 
 use super::protocol::{Steering, TrialCommand, TrialReport};
-use super::service_trial::{BUDGET, Circumstances, ServiceTrial, Suspect, TrialVerdict};
+use super::round::BUDGET;
+use super::service_trial::{Circumstances, ServiceTrial, TrialVerdict};
+use super::suspect::Suspect;
 use crate::plan::{GatedSite, TrafficGate};
 use crate::traffic::counter::EdgeCount;
 use crate::traffic::soak::{LONGEST, Suspicion, TurnNodes};
@@ -163,6 +165,10 @@ impl<'a> Trials<'a> {
                 TrialVerdict::Young => is_pending = true,
                 TrialVerdict::Doubtful(it) => {
                     suspicion = Some(Suspicion::Failing(followed.describe(&it)))
+                }
+                TrialVerdict::Pause => {
+                    followed.trial.pause(self.now);
+                    steering.add(&followed.switched, name, &TrialCommand::Grant(Some(0)));
                 }
                 TrialVerdict::Grant(budget) => followed.grant(name, budget, &around, &mut steering),
                 TrialVerdict::Failed(it) => failed = Some(followed.describe(&it)),
