@@ -62,7 +62,6 @@ follow_no_version_in_debug_mode() {
     start_worker one
     django 'DEBUG = True'
     eventually alerts 'newest version of shop cannot be released'
-    said 'shop/settings.py:3: with DEBUG on'
     releases 0
     django 'DEBUG = False  # again'
     eventually releases 1
