@@ -164,6 +164,13 @@ impl SiteTraffic {
         }
     }
 
+    pub(super) fn forget_failures(&mut self) {
+        for route in self.0.values_mut() {
+            route.sums.tally.failed = 0;
+            route.visitors.values_mut().for_each(|it| it.failed = 0);
+        }
+    }
+
     pub fn total(&self) -> RequestSums {
         self.sum_of(|_| true).sums
     }

@@ -135,16 +135,11 @@ impl<'a> WatchInput<'a> {
     /// A rise that has shown since the last roll of the site. A rollback has ended what came before
     /// it, and what its releases have answered says nothing about the site's usual failures.
     fn rise(&self, known: Option<&'a RouteScope>, from: i64) -> Option<Rise> {
-        let withdrawn = self
-            .releases
-            .iter()
-            .filter_map(SiteRelease::withdrawn_period);
-        let withdrawn = Vec::from_iter(withdrawn);
-        let is_kept = |slot: &&TrafficSlot| {
-            let mut periods = withdrawn.iter();
-            periods.all(|it| slot.end <= it.start || slot.start >= it.end)
-        };
-        let slots = Vec::from_iter(self.slots.iter().filter(is_kept).cloned());
+        let slots = Vec::from_iter(
+            self.slots
+                .iter()
+                .filter_map(|it| self.without_withdrawn(it)),
+        );
         let timeline = Timeline {
             slots: &slots,
             ..self.timeline(known)
@@ -159,6 +154,21 @@ impl<'a> WatchInput<'a> {
                 _ => return Some(rise),
             }
         }
+    }
+
+    /// The former version has served most of a failed roll, whose successes may be a route's only ones.
+    fn without_withdrawn(&self, slot: &TrafficSlot) -> Option<TrafficSlot> {
+        let mut slot = slot.clone();
+        for release in self.releases {
+            let period = release.withdrawn_period();
+            if period.is_some_and(|it| slot.end > it.start && slot.start < it.end) {
+                if release.result != ReleaseResult::Failed {
+                    return None;
+                }
+                slot.traffic.forget_failures();
+            }
+        }
+        Some(slot)
     }
 
     /// The first release since which the rise's worst route has not failed. What fails after it is

@@ -23,7 +23,7 @@ impl Rolls {
         let (ending, (code, settings)) = match what {
             'R' => (RollEnding::RolledOut, (minute, last.1)),
             'E' => (RollEnding::RolledOut, (last.0, minute)),
-            'B' => (RollEnding::Failed, (minute, last.1)),
+            'B' | 'b' => (RollEnding::Failed, (minute, last.1)),
             'U' => (RollEnding::TakenBack, self.kept.pop().unwrap()),
             'V' => (RollEnding::RolledOut, self.kept[self.kept.len() - 2]),
             _ => return,
@@ -67,7 +67,8 @@ impl Rolls {
 
 /// In a minute, orders succeed (`.`), fail (`f`), fail in part (`p`) or are absent (`_`). One order
 /// fails (`1`), a stranger's do (`s`), the home page fails too (`h`), only a new route does (`n`),
-/// or orders fail in a disturbance (`d`), a failover (`F`) or a reboot (`O`).
+/// or orders fail in a disturbance (`d`), a failover (`F`) or a reboot (`O`). A new
+/// route mostly succeeds during a roll that fails (`b`), or it fails (`c`).
 fn requests(what: char) -> &'static str {
     match what {
         '.' => "1 - POST /orders/* 200 0, 1 - GET / 200 0",
@@ -77,6 +78,8 @@ fn requests(what: char) -> &'static str {
         's' => "1 - POST /orders/* 0 200 9",
         'h' => "1 - POST /orders/* 0 200, 1 - GET / 0 200",
         'n' => "1 - POST /orders/* 200 0, 1 - GET / 200 0, 1 - GET /boom 0 100",
+        'b' => "1 - POST /cart 200 15",
+        'c' => "1 - POST /cart 0 200",
         _ => "",
     }
 }
@@ -325,4 +328,12 @@ fn a_site_can_turn_its_alert_off_or_ignore_a_path() {
         .push("/orders".to_owned().try_into().unwrap());
     assert_eq!(play("ff", &off), "..");
     assert_eq!(play("ffhh", &ignoring), "..?!");
+}
+
+#[test]
+fn a_route_that_worked_only_during_failed_rolls_is_named() {
+    let rise = last_incident("bbRccc").rise;
+    let route = rise.scope.route().map(ToString::to_string);
+    assert_eq!(route.as_deref(), Some("POST /cart"));
+    assert_eq!((rise.before.failed, rise.is_regression), (0, true));
 }
