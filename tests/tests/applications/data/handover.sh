@@ -261,6 +261,11 @@ cases=(
     the_owner_chooses_stop_first a_return_to_the_older_component_is_rolled_back the_older_component_takes_the_port_back
     an_update_with_a_new_tag_is_rolled_back the_update_is_rolled_out releases_are_tried
 )
+# Docker 20 waits a whole interval for the first health check, and only the trials depend on HAProxy's version.
+if [ "${WINDLASS_LAB_DEBIAN:-}" = 12 ]; then
+    set_up 'deadline: 40s'
+    cases=(releases_are_tried)
+fi
 for case in "${cases[@]}"; do
     step "${case//_/ }"
     "$case"
