@@ -24,7 +24,7 @@ leave() {
     local failed
     failed=$(grep -vc '^200 ' <<<"$answers") || true
     echo "$failed of $(wc -l <<<"$answers") requests for $2 have failed on $1; the slowest took $(cut -d ' ' -f 3 <<<"$answers" | sort -g | tail -n 1) s"
-    [ "$failed" -le "$3" ] || fail "more than $3: $(grep -v '^200 ' <<<"$answers" | head -n 30)"
+    [ "$failed" -le "$3" ] || fail "more than $3: $(grep -v '^200 ' <<<"$answers" | awk '{ print $1, $2, int($4) }' | sort -k 3 | uniq -c)"
 }
 
 nothing_is_left_over() {
