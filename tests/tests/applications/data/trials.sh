@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # A bad release costs few requests, and a good one none, with the policy that `windlass init` writes.
 # `releases_are_tried` needs owner.sh and its `set_up`, and leaves the cluster as it was.
-# shellcheck disable=SC2154 # owner.sh sets the variables
+# shellcheck disable=SC2016,SC2154 # the nodes expand their own variables, and owner.sh sets the others
 
 here=$(dirname "${BASH_SOURCE[0]}")
 last=${NODES##* }
@@ -153,7 +153,6 @@ two_applications_are_released_on_900_mib() {
     release three
     sed -i 's/^    command: python3 .shop.py$/    command: env MIB=150 python3 \/shop.py/' stacks/{shop,kiosk}/compose.yaml
     roll
-    # shellcheck disable=SC2016 # the node's variables
     on vps1 'cp /proc/meminfo meminfo; mount --bind meminfo /proc/meminfo; cat >memory.sh; systemd-run -qdu memory timeout 300 sh memory.sh' <<'END'
 while sleep 0.1; do
     printf 'MemAvailable: %8d kB\nSwapFree: 0 kB\n' $((1024 * (600 - 160 * $(pgrep -cxf 'python3 /shop.py')))) 1<>meminfo
