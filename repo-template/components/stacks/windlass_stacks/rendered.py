@@ -101,10 +101,15 @@ class Site:
     servers: dict[str, str]
     forwarded_https: bool = False
     name: str = ""
+    # Only where they tell it from another site of its port.
     hosts: list[str] = field(default_factory=list)
     paths: list[str] = field(default_factory=list)
-    # The edges speak nothing but HTTP/1.1 to it.
-    is_plain: bool = False
+    has_server_options: bool = False
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the edges speak nothing but HTTP/1.1 to it."""
+        return self.scheme == "http" and not self.has_server_options
 
 
 @dataclass(frozen=True)
