@@ -972,6 +972,7 @@ suites:
       - repo-template/components/haproxy/count-requests.
       - worker/cli/src/traffic.rs
       - worker/engine/src/traffic/
+      - worker/service/src/daemon/outages.rs
       - worker/service/src/daemon/traffic_
       - worker/service/src/overview/of_traffic.rs
       - worker/service/src/roll/traffic_soak.rs

@@ -88,7 +88,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("periodic", &[]),
-    ("traffic", &["git", "ports", "store"]),
+    ("traffic", &["app_history", "git", "ports", "store"]),
     (
         "overview",
         &["certificates", "queue", "roll", "store", "worker_state"],
@@ -109,6 +109,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     (
         "web",
         &[
+            "app_history",
             "certificates",
             "git",
             "overview",
@@ -148,6 +149,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "store",
             "queue",
             "config",
+            "deploy",
+            "overview",
             "web",
             "worker_state",
             "http01_tokens",

@@ -18,6 +18,7 @@ mod membership_monitor;
 pub mod mirror_upkeep;
 pub mod notifications;
 pub mod operator_requests;
+mod outages;
 mod pull_requests;
 pub mod queue_admin;
 mod queue_monitor;

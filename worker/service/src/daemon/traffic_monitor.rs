@@ -23,15 +23,14 @@ use windlass_report::report::alert::AlertKind;
 use windlass_report::report::traffic::TrafficAlert;
 
 use super::deploy_handler::DeployHandler;
+use super::outages::outages;
 use super::traffic_undo::UndoChoice;
 use crate::deploy::fleet::SshFleet;
 use crate::deploy::releases::SeenReleases;
 use crate::periodic::PeriodicTask;
 use crate::roll::observation_details::{HealthSnapshot, NodeSystem};
 use crate::roll::observe;
-use crate::traffic::{
-    CountingEdge, SEARCHED_REPORTS, StoredWatch, TrafficView, outages, site_history,
-};
+use crate::traffic::{CountingEdge, SEARCHED_REPORTS, StoredWatch, TrafficView, site_history};
 
 /// Until the first health check has found the edges.
 const START_INTERVAL: Duration = Duration::from_secs(2);

@@ -2,14 +2,12 @@
 //! conclusions, and `roll/traffic_soak` does the reading during a roll.
 
 mod edges;
-mod outages;
 mod period;
 mod releases;
 mod versions;
 mod view;
 
 pub(crate) use edges::{CountingEdge, count};
-pub(crate) use outages::outages;
 pub(crate) use period::stored_traffic;
 pub use period::{NoRequestCounter, TrafficPeriod, sites_named, summary};
 pub(crate) use releases::{SEARCHED_REPORTS, site_history, site_versions};

@@ -15,7 +15,7 @@ pub(super) type SiteRoute = (Label, RequestRoute);
 
 /// Times are seconds since the soak began.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Round {
+pub(super) struct BudgetRound {
     pub(super) began: u32,
     pub(super) spent_at: Option<u32>,
     pub(super) new: BTreeMap<SiteRoute, Answers>,
@@ -24,7 +24,7 @@ pub(super) struct Round {
     pub(super) elsewhere: BTreeMap<SiteRoute, Answers>,
 }
 
-impl Round {
+impl BudgetRound {
     /// Each reading has all requests that are pending, so it replaces those of the last.
     pub(super) fn forget_pending(&mut self) {
         for answers in self.new.values_mut().chain(self.old.values_mut()) {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_model::model::names::Label;
 
 use super::protocol::{Answers, TrialRow};
-use super::round::{BUDGET, Contrast, Round, SiteRoute};
+use super::round::{BUDGET, BudgetRound, Contrast, SiteRoute};
 use super::suspect::Suspect;
 use crate::plan::GatedSite;
 use crate::traffic::route::{RequestRoute, RouteScope};
@@ -28,7 +28,7 @@ const PATIENCE: u64 = 6;
 const MOST_PATIENCE: u64 = 20;
 
 #[derive(Debug, Clone)]
-pub(super) enum TrialVerdict {
+pub(super) enum ContainerVerdict {
     Fine,
     /// Nothing is wrong, but the new container has not had enough requests since its last grant.
     Young,
@@ -43,7 +43,7 @@ pub(super) enum TrialVerdict {
 #[derive(Debug, Clone)]
 pub(super) struct ServiceTrial {
     /// The last one is under way.
-    rounds: Vec<Round>,
+    rounds: Vec<BudgetRound>,
     budget: u64,
     failed_at: BTreeMap<SiteRoute, u32>,
     /// Routes whose requests take long with either container.
@@ -64,14 +64,14 @@ pub(super) struct Circumstances<'a> {
 impl ServiceTrial {
     pub(super) fn new() -> Self {
         Self {
-            rounds: vec![Round::default()],
+            rounds: vec![BudgetRound::default()],
             budget: BUDGET,
             failed_at: BTreeMap::new(),
             slow: BTreeSet::new(),
         }
     }
 
-    fn round(&self) -> &Round {
+    fn round(&self) -> &BudgetRound {
         &self.rounds[self.rounds.len() - 1]
     }
 
@@ -101,10 +101,10 @@ impl ServiceTrial {
     }
 
     pub(super) fn begin_round(&mut self, at: u32, budget: u64) {
-        self.rounds.iter_mut().for_each(Round::forget_pending);
-        self.rounds.push(Round {
+        self.rounds.iter_mut().for_each(BudgetRound::forget_pending);
+        self.rounds.push(BudgetRound {
             began: at,
-            ..Round::default()
+            ..BudgetRound::default()
         });
         self.budget = budget;
     }
@@ -271,7 +271,7 @@ impl ServiceTrial {
         })
     }
 
-    pub(super) fn verdict(&self, around: &Circumstances<'_>) -> TrialVerdict {
+    pub(super) fn verdict(&self, around: &Circumstances<'_>) -> ContainerVerdict {
         let suspects = self.suspects(around);
         let first = self.rounds.partition_point(|it| it.began < around.warm_up);
         match self.round().spent_at {
@@ -285,7 +285,7 @@ impl ServiceTrial {
         suspects: Vec<Suspect>,
         first: usize,
         around: &Circumstances<'_>,
-    ) -> TrialVerdict {
+    ) -> ContainerVerdict {
         let (round, now) = (self.round(), around.now);
         let is_recent = |it: &Suspect| {
             let patience = MOST_PATIENCE.min(PATIENCE * it.total().new.failed);
@@ -299,20 +299,20 @@ impl ServiceTrial {
                 && !self.slow.contains(route)
         };
         match doubtful {
-            _ if around.is_overdue => TrialVerdict::Fine,
+            _ if around.is_overdue => ContainerVerdict::Fine,
             // The failures of the warm-up must not count with later ones.
             Some(it)
                 if round.began < around.warm_up && now >= around.warm_up && it.hanging == 0 =>
             {
-                TrialVerdict::Grant(Some(BUDGET))
+                ContainerVerdict::Grant(Some(BUDGET))
             }
             // The budget was raised for other failures than these.
-            Some(it) if self.budget > BUDGET && it.has_failed_budget() => TrialVerdict::Pause,
-            Some(it) => TrialVerdict::Doubtful(it),
+            Some(it) if self.budget > BUDGET && it.has_failed_budget() => ContainerVerdict::Pause,
+            Some(it) => ContainerVerdict::Doubtful(it),
             None if now < round.began + around.exposure || round.new.iter().any(is_unanswered) => {
-                TrialVerdict::Young
+                ContainerVerdict::Young
             }
-            None => TrialVerdict::Fine,
+            None => ContainerVerdict::Fine,
         }
     }
 
@@ -322,7 +322,7 @@ impl ServiceTrial {
         spent_at: u32,
         first: usize,
         around: &Circumstances<'_>,
-    ) -> TrialVerdict {
+    ) -> ContainerVerdict {
         let (round, now) = (self.round(), around.now);
         let pause = (spent_at - round.began).clamp(SHORTEST_PAUSE, LONGEST_PAUSE);
         let old: Tally = round.old.values().map(|it| it.tally).sum();
@@ -340,37 +340,37 @@ impl ServiceTrial {
                 && (hangs || now >= spent_at + SHORTEST_PAUSE && it.is_proven(first, strikes))
         };
         if let Some(failed) = suspects.iter().find(is_proven) {
-            return TrialVerdict::Failed(failed.clone());
+            return ContainerVerdict::Failed(failed.clone());
         }
         let failing = suspects.iter().filter(|it| it.latest().new.failed > 0);
         let struck = suspects.iter().find(|it| it.has_struck());
         // Hanging requests would spend another budget at once.
         let waits = |it: &Suspect| (now < around.warm_up && !is_old_failing) || it.hanging >= FEW;
         match struck {
-            _ if around.is_overdue => TrialVerdict::Grant(None),
+            _ if around.is_overdue => ContainerVerdict::Grant(None),
             // Another worker has begun this roll, and has read what spent the budget.
             None if round.new.is_empty() && self.rounds.len() == 1 => {
-                TrialVerdict::Grant(Some(BUDGET))
+                ContainerVerdict::Grant(Some(BUDGET))
             }
-            Some(it) if !is_compared || waits(it) => TrialVerdict::Doubtful(it.clone()),
+            Some(it) if !is_compared || waits(it) => ContainerVerdict::Doubtful(it.clone()),
             Some(_)
                 if suspects
                     .iter()
                     .any(|it| it.has_struck() && it.has_failed_budget()) =>
             {
-                TrialVerdict::Grant(Some(self.budget))
+                ContainerVerdict::Grant(Some(self.budget))
             }
             None if !is_compared => failing
                 .take(1)
                 .cloned()
-                .map(TrialVerdict::Doubtful)
+                .map(ContainerVerdict::Doubtful)
                 .next()
-                .unwrap_or(TrialVerdict::Young),
+                .unwrap_or(ContainerVerdict::Young),
             // A larger budget would be left over for the release when the outage ends.
             None if is_old_failing && round.new.values().all(|it| it.tally.succeeded == 0) => {
-                TrialVerdict::Grant(Some(self.budget))
+                ContainerVerdict::Grant(Some(self.budget))
             }
-            _ => TrialVerdict::Grant(Some(self.budget.saturating_mul(2))),
+            _ => ContainerVerdict::Grant(Some(self.budget.saturating_mul(2))),
         }
     }
 }

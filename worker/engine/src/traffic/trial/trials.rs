@@ -8,7 +8,7 @@ use windlass_model::model::names::Label;
 
 use super::protocol::{Steering, TrialCommand, TrialReport};
 use super::round::BUDGET;
-use super::service_trial::{Circumstances, ServiceTrial, TrialVerdict};
+use super::service_trial::{Circumstances, ContainerVerdict, ServiceTrial};
 use super::suspect::Suspect;
 use crate::plan::{GatedSite, TrafficGate};
 use crate::traffic::counter::EdgeCount;
@@ -161,17 +161,19 @@ impl<'a> Trials<'a> {
             };
             followed.prepare(name, &around, &mut steering);
             match followed.trial.verdict(&around) {
-                TrialVerdict::Fine => {}
-                TrialVerdict::Young => is_pending = true,
-                TrialVerdict::Doubtful(it) => {
+                ContainerVerdict::Fine => {}
+                ContainerVerdict::Young => is_pending = true,
+                ContainerVerdict::Doubtful(it) => {
                     suspicion = Some(Suspicion::Failing(followed.describe(&it)))
                 }
-                TrialVerdict::Pause => {
+                ContainerVerdict::Pause => {
                     followed.trial.pause(self.now);
                     steering.add(&followed.switched, name, &TrialCommand::Grant(Some(0)));
                 }
-                TrialVerdict::Grant(budget) => followed.grant(name, budget, &around, &mut steering),
-                TrialVerdict::Failed(it) => failed = Some(followed.describe(&it)),
+                ContainerVerdict::Grant(budget) => {
+                    followed.grant(name, budget, &around, &mut steering)
+                }
+                ContainerVerdict::Failed(it) => failed = Some(followed.describe(&it)),
             }
         }
         match failed {

@@ -11,7 +11,7 @@ use windlass_report::report::alert::{AlertKey, AlertKind};
 use crate::roll::observation_details::NodeSystem;
 
 /// `faults`: when each was first seen.
-pub(crate) fn outages(
+pub(super) fn outages(
     systems: &BTreeMap<NodeName, NodeSystem>,
     faults: &BTreeMap<AlertKey, Timestamp>,
     standings: &[Standing],
